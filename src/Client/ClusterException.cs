@@ -84,6 +84,9 @@ public sealed class ClusterUnreachableException(string message, Exception? cause
     /// <summary>True if the port uses another protocol and the message already says how to connect.</summary>
     public bool HasRemedy { get; init; }
 
+    /// <summary>The address to which no connection was opened, and why; null after any other failure.</summary>
+    public string? ConnectFailure { get; internal init; }
+
     /// <summary>True if the connection failed after it was opened, so the request may have taken effect.</summary>
     public bool WasSent { get; private init; }
 

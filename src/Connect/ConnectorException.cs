@@ -8,8 +8,11 @@ public sealed class ConnectorException : Exception
     /// <summary>The code of a failure that has no other.</summary>
     public const string Failed = "failed";
 
+    /// <summary>Separates the problem from its fix in a message, and so in the trace of Connect's API.</summary>
+    public const string FixSeparator = "\n  Fix: ";
+
     public ConnectorException(string problem, string remedy, Exception? cause = null)
-        : base($"{problem}\n  Fix: {remedy}", cause) => (Problem, Remedy) = (problem, remedy);
+        : base(problem + FixSeparator + remedy, cause) => (Problem, Remedy) = (problem, remedy);
 
     public ConnectorException(string problem, Remedy remedy, Exception? cause = null)
         : this(problem, remedy.Text, cause) => Commands = remedy.Commands;
@@ -21,7 +24,7 @@ public sealed class ConnectorException : Exception
 
     /// <summary>Reports several blocking findings in one exception.</summary>
     internal ConnectorException(IReadOnlyList<Finding> findings)
-        : base(string.Join('\n', findings.Select(f => $"{f.Problem}\n  Fix: {f.Cure}")))
+        : base(string.Join('\n', findings.Select(f => f.Problem + FixSeparator + f.Cure)))
     {
         Problem = string.Join("; ", findings.Select(f => f.Problem));
         Remedy = string.Join('\n', findings.Select(f => f.Cure));

@@ -98,7 +98,7 @@ public sealed class QuorumRecovery(KafkaCluster cluster)
         }
         catch (ClusterUnreachableException away)
         {
-            var reason = away.Message.Replace("reach a broker", "reach a controller", StringComparison.Ordinal);
+            var reason = away.ConnectFailure is { } why ? $"Cannot reach a controller at {why}" : away.Message;
             return new Reply(address, null, null, !away.WasSent ? reason
                 : $"{reason}. A voter that has not joined its cluster responds only to super.users");
         }

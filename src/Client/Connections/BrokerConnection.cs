@@ -89,6 +89,7 @@ public sealed class BrokerConnection : IDisposable
                 ? "timed out; a firewall may block the port, or another program may be using it" : cause.Message;
             throw new ClusterUnreachableException($"Cannot reach a broker at {endpoint}: {why}", cause)
             {
+                ConnectFailure = $"{endpoint}: {why}",
                 HasRemedy = cause is OtherProtocolException && !timeout.IsCancellationRequested,
             };
         }

@@ -46,7 +46,7 @@ internal sealed class JdbcCutover(Database database, CutoverContext context) : I
         (ObjectStep, Kinds.Function or Kinds.Procedure or Kinds.Aggregate) => true,
         (ObjectStep, Kinds.Trigger or Kinds.EnabledTrigger or Kinds.Event or Kinds.EnabledEvent) => true,
         (ObjectStep, Kinds.Unseen) or (TranslationStep, Kinds.Collation) => true,
-        (TranslationStep, Kinds.Constraint) => TranslationStep.IsOfFullTextIndex(difference),
+        (TranslationStep, Kinds.Constraint) => difference.IsOfFullTextIndex,
         _ => false,
     };
 

@@ -16,12 +16,7 @@ namespace Millrace.Connect.Jdbc.Cutover;
 /// </summary>
 internal sealed class TranslationStep(Database database, CutoverContext context) : ICutoverStep
 {
-    private const string NoCounterpart = "the target has no counterpart of";
-
     private SqlDialect Dialect => database.Dialect;
-
-    public static bool IsOfFullTextIndex(Difference difference) =>
-        difference.Detail.StartsWith($"{NoCounterpart} FULLTEXT ", StringComparison.Ordinal);
 
     public async Task<IReadOnlyList<Difference>> DifferencesAsync(CancellationToken cancellation)
     {
@@ -92,8 +87,11 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
             : !present.AllParts.Any(part => part.BareName == gap.Name)))
         {
             yield return new($"{gap.Kind}".ToLowerInvariant(), NameOf(table, gap.Name),
-                $"{NoCounterpart} {gap.Sql.Trim()}")
-            { ChangesBehavior = gap.Kind != GapKind.Index };
+                $"the target has no counterpart of {gap.Sql.Trim()}")
+            {
+                ChangesBehavior = gap.Kind != GapKind.Index,
+                IsOfFullTextIndex = gap.Sql.Trim().StartsWith("FULLTEXT ", StringComparison.Ordinal),
+            };
         }
         foreach (var key in present.AllParts.Where(
             part => part.Parent is not null && part.Sql.EndsWith(" NOT VALID", StringComparison.Ordinal)))

@@ -22,6 +22,9 @@ public class ConfigException : Exception
 
     public string Remedy { get; }
 
+    /// <summary>Whether a reference is refused by the settings of the config providers.</summary>
+    public bool IsOfProviderSettings { get; internal init; }
+
     /// <summary>Each single problem; the exception itself if there is only one.</summary>
     public IReadOnlyList<ConfigException> Problems { get; }
 

@@ -117,7 +117,8 @@ public sealed class ConfigProviders
         var shown = Secrets.IsSecret(key) && reference.Text != text ? "its reference" : reference.Text;
         if (!isAllowed || !_isListed(provider))
             throw new ConfigException(key, null, $"{shown} is not allowed over HTTP. To allow it, set "
-                + $"{Setting}={provider} and {allowList} in the server's settings");
+                + $"{Setting}={provider} and {allowList} in the server's settings")
+            { IsOfProviderSettings = true };
         return Read(reference, kind, path ?? "") ?? throw new ConfigException(key, null, $"{shown} names "
             + (isVariable ? "a variable that the server does not have" : "a file or key that cannot be read"));
     }

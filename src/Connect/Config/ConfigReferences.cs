@@ -84,7 +84,10 @@ public sealed partial class ConfigReferences(IEnumerable<(string Key, string Val
             return KindOf(reference.Provider) switch
             {
                 ProviderKind.Undeclared => reference.Text,
-                ProviderKind.Unsupported => throw new ConfigException(key, shown, WhyUnsupported(reference.Provider)),
+                ProviderKind.Unsupported => throw new ConfigException(key, shown, WhyUnsupported(reference.Provider))
+                {
+                    IsOfProviderSettings = true,
+                },
                 var kind => valueOf(reference, kind),
             };
         });

@@ -6,6 +6,9 @@ public sealed record ConnectorRefusal(RefusalKind Kind, string Message)
     /// <summary>Whether another change has come first, so that the request may succeed if it is planned again.
     /// </summary>
     public bool IsOutdated { get; init; }
+
+    /// <summary>The shown names of the properties that have failed validation; null for any other refusal.</summary>
+    public IReadOnlyList<string>? InvalidProperties { get; init; }
 }
 
 public enum RefusalKind

@@ -109,7 +109,7 @@ public sealed partial class Connectors : IConnectors, IAsyncDisposable
     }
 
     /// <summary>Checks a connector's new properties, and adds its name to them.</summary>
-    /// <exception cref="ConfigException">A property is wrong.</exception>
+    /// <exception cref="ConfigException">A masked secret stands for nothing.</exception>
     private ConnectorRefusal? Admit(string connector, Dictionary<string, string> given)
     {
         var before = _all.GetValueOrDefault(connector);
@@ -127,8 +127,18 @@ public sealed partial class Connectors : IConnectors, IAsyncDisposable
         if (new StoredConnector(given, default).ToJson().Length > StoredConnector.MaxBytes)
             return new(RefusalKind.TooLarge,
                 $"The configuration as stored is larger than the limit of {StoredConnector.MaxBytes} bytes");
-        _ = Resolve(given);
-        return null;
+        try
+        {
+            _ = Resolve(given);
+            return null;
+        }
+        catch (ConfigException wrong)
+        {
+            return new(RefusalKind.Invalid, wrong.Message)
+            {
+                InvalidProperties = [.. wrong.Problems.Select(problem => Secrets.ShownKey(problem.Key))],
+            };
+        }
     }
 
     /// <summary>The connector that takes the place of any other of its name. It has not started.</summary>

@@ -22,6 +22,8 @@ public sealed record Difference(string Kind, string Name, string Detail)
     /// <summary>Whether the setting compatibility makes it a warning.</summary>
     internal bool IsTolerated { get; init; }
 
+    internal bool IsOfFullTextIndex { get; init; }
+
     public override string ToString() => $"{Kind} {Name}: {Detail.ReplaceLineEndings(" ")}";
 }
 

@@ -73,7 +73,7 @@ internal sealed class ConfigRoutes(IConnectors connectors)
     private IResult Info(string name, int code) =>
         ConnectRest.Find(connectors, name) is { } views ? Json(views.Info(), code) : ConnectRest.NotFound(name);
 
-    /// <summary>A refusal is only text, so validation is repeated to list the problems in Connect's form.</summary>
+    /// <summary>A refusal has only the properties' names, so validation is repeated for Connect's form.</summary>
     private IResult Explained(ConnectorRefusal refusal, string name, Dictionary<string, string> given)
     {
         try
@@ -82,7 +82,8 @@ internal sealed class ConfigRoutes(IConnectors connectors)
                 _ = connectors.Resolve(new Dictionary<string, string>(given) { ["name"] = name });
         }
         catch (ConfigException invalid) when (invalid.Problems.All(problem =>
-            refusal.Message.Contains(problem.Remedy, StringComparison.Ordinal)))
+            refusal.InvalidProperties?.Contains(Secrets.ShownKey(problem.Key))
+            ?? ReleasedTexts.ListsProblem(refusal.Message, problem.Remedy)))
         {
             return Refused((400, ConfigErrors.Of(invalid, given, connectors.Plugins)));
         }

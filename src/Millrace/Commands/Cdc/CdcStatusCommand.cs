@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Millrace.Commands.Answers;
+using Millrace.Connect;
 
 namespace Millrace.Commands.Cdc;
 
@@ -90,7 +91,8 @@ internal static class CdcStatusCommand
             var health = IsWrong(state!) ? ", unhealthy" : "";
             Console.WriteLine($"{state!["name"]}: {state["connector"]!["state"]}{health}");
             if (state["tasks"]![0]!["trace"] is { } trace)
-                Lines("why", $"{trace}".Split("\n  Fix: ").Select((part, i) => i == 0 ? part : $"  Fix: {part}"));
+                Lines("why", $"{trace}".Split(ConnectorException.FixSeparator)
+                    .Select((part, i) => i == 0 ? part : $"  Fix: {part}"));
             if (state["gaps"] is JsonObject { Count: > 0 } gaps)
                 Line("gaps found", string.Join(", ", gaps.Select(gap => gap.Key)));
             foreach (var finding in state["findings"] as JsonArray ?? [])

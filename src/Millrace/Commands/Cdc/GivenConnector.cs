@@ -78,7 +78,7 @@ internal static class GivenConnector
         {
             return providers.Resolve(stored.Properties, stored.IsFromOlderVersion).Config.Given;
         }
-        catch (ConfigException wrong) when (wrong.Message.Contains(ConfigProviders.Setting, StringComparison.Ordinal))
+        catch (ConfigException wrong) when (wrong.Problems.Any(problem => problem.IsOfProviderSettings))
         {
             throw new UsageException($"{wrong.Message}\nGive this command the server's settings with --config FILE.");
         }

@@ -8,7 +8,6 @@ namespace Millrace.Web.Ui.Overview;
 /// <summary>Derives findings, each with a suggested fix, from the connectors' states. Does no I/O.</summary>
 internal static class ConnectorChecks
 {
-    private const string RemedyMarker = "\n  Fix: ";
     private const long HighWalBytes = 1L << 30;
     private const int HighLagSeconds = 60;
 
@@ -36,7 +35,7 @@ internal static class ConnectorChecks
     {
         if (connector.State is not ("FAILED" or "RESTARTING"))
             return null;
-        var why = (connector.Trace ?? "").Split(RemedyMarker, 2);
+        var why = (connector.Trace ?? "").Split(ConnectorException.FixSeparator, 2);
         return new Finding("connector_" + connector.State.ToLowerInvariant(),
             $"Connector {connector.Name} {(connector.State == "FAILED" ? "has failed" : "is retrying")}: {why[0]}",
             why.Length > 1 ? why[1] : "")
