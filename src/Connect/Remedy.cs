@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 
 namespace Millrace.Connect;
@@ -10,6 +11,9 @@ namespace Millrace.Connect;
 /// <param name="Text">Has each command as <see cref="RemedyCommand.Quoted"/>.</param>
 public sealed record Remedy(string Text, IReadOnlyList<RemedyCommand> Commands)
 {
+    /// <summary>Asks for a resume without a command. SQL writes its statement in the place of it.</summary>
+    public const string ResumePhrase = "resume the pipeline";
+
     [return: NotNullIfNotNull(nameof(text))]
     public static implicit operator Remedy?(string? text) => FromString(text);
 
@@ -23,6 +27,10 @@ public sealed record Remedy(string Text, IReadOnlyList<RemedyCommand> Commands)
 
     public static Remedy Of(RemedyCommand command) => new(command.Quoted(), [command]);
 
+    /// <summary>A text that was composed of several remedies, with those of their commands that it has.</summary>
+    public static Remedy Of(string text, IEnumerable<RemedyCommand> commands) => new(text,
+        [.. commands.DistinctBy(it => it.Quoted()).Where(it => text.Contains(it.Quoted(), StringComparison.Ordinal))]);
+
     public static Remedy Command(string verb, string pipeline, params IReadOnlyList<CommandOption> options) =>
         Of(new RemedyCommand(verb, pipeline, options));
 
@@ -30,6 +38,10 @@ public sealed record Remedy(string Text, IReadOnlyList<RemedyCommand> Commands)
         Command(RemedyCommand.Alter, pipeline, new CommandOption(option, value));
 
     public static Remedy Resume(string pipeline) => Command(RemedyCommand.Resume, pipeline);
+
+    public static Remedy Status(string pipeline) => Command(RemedyCommand.Status, pipeline);
+
+    public static Remedy Delete(string pipeline) => Command(RemedyCommand.Delete, pipeline);
 
     /// <param name="table">A full name; null for all tables.</param>
     public static Remedy Resync(string pipeline, string? table = null) => Command(RemedyCommand.Resync, pipeline,
@@ -63,6 +75,7 @@ public sealed record Remedy(string Text, IReadOnlyList<RemedyCommand> Commands)
 public sealed record RemedyCommand(string Verb, string Pipeline, IReadOnlyList<CommandOption> Options)
 {
     public const string Alter = "alter", Resume = "resume", Resync = "resync", Verify = "verify", Cutover = "cutover";
+    public const string Status = "status", Delete = "delete";
 
     /// <summary>The command line between apostrophes, as messages have it.</summary>
     public string Quoted() => $"'millrace pipeline {Verb} {Pipeline}{string.Concat(Options.Select(it => $" {it}"))}'";
@@ -72,11 +85,18 @@ public sealed record RemedyCommand(string Verb, string Pipeline, IReadOnlyList<C
 /// <param name="Value">As the program gets it from a shell; null for a flag.</param>
 public sealed partial record CommandOption(string Name, string? Value = null)
 {
+    /// <summary>How a user types it, if that is not its name and its value as one word.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Spelling { get; init; }
+
+    /// <summary>A flag that is turned off.</summary>
+    public static CommandOption Off(string flag) => new(flag, "false") { Spelling = $"{flag}=false" };
+
     /// <summary>A table or column as an item of a list. It has * in the place of what a list would split.</summary>
     public static string PatternOf(string name) => SpecialInList().Replace(name, "*");
 
     /// <summary>The option as a user types it.</summary>
-    public override string ToString() => Value switch
+    public override string ToString() => Spelling ?? Value switch
     {
         null => Name,
         _ when PlainWord().IsMatch(Value) => $"{Name} {Value}",

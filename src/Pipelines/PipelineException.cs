@@ -6,6 +6,9 @@ namespace Millrace.Pipelines;
 /// <summary>A request about a pipeline that cannot be carried out in its present state.</summary>
 public sealed class PipelineException(ConnectorRefusal refusal) : Exception(refusal.Message)
 {
+    /// <summary>The <see cref="ConnectorException.Code"/> of a database that is away, or refuses the login.</summary>
+    public const string UnusableSource = "source_unusable", UnusableTarget = "target_unusable";
+
     internal PipelineException(RefusalKind kind, string problem, Remedy remedy)
         : this(new ConnectorRefusal(kind, $"{problem}\n  Fix: {remedy}")) => Commands = remedy.Commands;
 

@@ -31,8 +31,8 @@ internal static class UnguardedCode
 
         context.Found(new Finding(FindingName,
             "the owners of the source's tables can run their functions as the target's superuser",
-            $"run 'millrace pipeline alter {context.Config.Name} --allow-source-code=false', or give "
-            + "--allow-source-code if you trust them")
+            "run " + Remedy.Command(RemedyCommand.Alter, context.Config.Name, CommandOption.Off("--allow-source-code"))
+            + ", or give --allow-source-code if you trust them")
         { Severity = Severity.Hint });
     }
 }

@@ -47,7 +47,8 @@ internal sealed class CaptureChecks(IConnectors connectors, ConnectorConfig capt
             throw new ConnectorException($"cannot use the source: {refused.Problem}",
                 refused.InnerException is NotSupportedException ? refused.Remedy
                 : remedy ?? "check the host, port, database, user and password of the source. The database must exist",
-                refused);
+                refused)
+            { Code = PipelineException.UnusableSource };
         }
     }
 

@@ -77,7 +77,7 @@ internal sealed partial class PipelineChange
             var target = new TargetChecks(connectors, Pair, sink.Resolve());
             _found.AddRange(await target.PreflightAsync(cancellation));
             if (_found.Find(finding => finding.Name == TargetChecks.Unusable) is { } unusable)
-                throw new ConnectorException(unusable.Problem, LoginRemedy);
+                throw new ConnectorException(unusable.Problem, LoginRemedy) { Code = PipelineException.UnusableTarget };
             var checkpoint = hasMoved ? await target.CheckpointAsync(cancellation) : null;
             if (checkpoint is not null)
                 await Identities.RequireOwnAsync(checkpoint, stored.Name, stored.Definition.Source, capture.Resolve());

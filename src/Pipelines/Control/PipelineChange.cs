@@ -81,7 +81,7 @@ internal sealed partial class PipelineChange(
     {
         if (sink.Changes.ContainsKey(TargetProperties.LowerCaseNames) && !_hasOtherTarget)
             throw new ConnectorException("--lower-case-names cannot change once the target has the pipeline's tables",
-                $"run 'millrace pipeline delete {stored.Name}', drop the tables that it has created in the target, "
+                "run " + Remedy.Delete(stored.Name) + ", drop the tables that it has created in the target, "
                 + "and create it again");
     }
 
@@ -122,7 +122,7 @@ internal sealed partial class PipelineChange(
         var known = named.Concat(stored.Definition.SkipMigrations).Append("indexes");
         if (request.SkipMigrations.Except(known).FirstOrDefault() is { } unknown)
             throw new ConnectorException($"no migration with the id {unknown} has stopped pipeline {stored.Name}",
-                $"give the id that 'millrace pipeline status {stored.Name}' names");
+                "give the id that " + Remedy.Status(stored.Name) + " names");
     }
 
     /// <summary>The values that the present findings, and further commands, give to an option.</summary>

@@ -242,7 +242,7 @@ internal sealed partial class PipelineSetup(
         var target = new TargetChecks(connectors, Pair, connectors.Resolve(sink).Config);
         _found.AddRange(await target.PreflightAsync(cancellation));
         if (_found.Find(finding => finding.Name == TargetChecks.Unusable) is { } unusable)
-            throw new ConnectorException(unusable.Problem, unusable.Cure);
+            throw new ConnectorException(unusable.Problem, unusable.Remedy) { Code = PipelineException.UnusableTarget };
         var checkpoint = IsWayBack ? null : await target.CheckpointAsync(cancellation);
         if (checkpoint is null && request.SkipMigrations.Count > 0)
             throw new ConnectorException("a new pipeline has no migration to skip", "remove --skip-migration");

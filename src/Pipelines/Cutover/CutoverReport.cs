@@ -13,6 +13,9 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
     private readonly HashSet<string> _added = [];
     private readonly List<string> _lines = [];
 
+    /// <summary>The commands that its lines may have.</summary>
+    private readonly List<RemedyCommand> _commands = [];
+
     /// <summary>The accepted names that have had an effect on something other than a difference.</summary>
     private readonly HashSet<string> _used = [];
 
@@ -46,7 +49,15 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
     /// <summary>Phases repeat each other's lines, so each is kept once.</summary>
     public void Add(params IEnumerable<string> lines) => _lines.AddRange(lines.Where(_added.Add));
 
-    public void AddWarning(Finding finding) => Add(WarningOf(finding));
+    public void AddCommands(IEnumerable<RemedyCommand> commands) => _commands.AddRange(commands);
+
+    public void AddRemedy(Remedy line)
+    {
+        Add(line.Text);
+        AddCommands(line.Commands);
+    }
+
+    public void AddWarning(Finding finding) => AddRemedy(new(WarningOf(finding), finding.Remedy.Commands));
 
     public void AddStatement(string sql) => Add("ran: " + sql[..Math.Min(sql.Length, MaxStatementLength)]
         .ReplaceLineEndings(" ") + (sql.Length > MaxStatementLength ? " ..." : ""));
@@ -81,10 +92,17 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
         return request.Accept.Any(finding.IsNamedBy);
     }
 
-    public PipelineVerdict Safe(string conclusion) => new(true, [.. _lines, .. Judgement(), conclusion]);
+    public PipelineVerdict Safe(string conclusion) =>
+        new PipelineVerdict(true, [.. _lines, .. Judgement(), conclusion]).With(_commands);
 
-    public PipelineVerdict Refused(string obstacle) =>
-        new(false, [.. _lines, .. Judgement(), $"Do not switch: {obstacle}.", .. Fix()]);
+    public PipelineVerdict Refused(string obstacle)
+    {
+        List<string> lines = [.. _lines, .. Judgement(), $"Do not switch: {obstacle}."];
+        if (Obstacle is null && !Unhealthy.Any())
+            return new PipelineVerdict(false, lines).With(_commands);
+        var fix = Fix();
+        return new PipelineVerdict(false, [.. lines, fix.Text]).With(_commands.Concat(fix.Commands));
+    }
 
     /// <summary>A name, and the form of it that a printed command has.</summary>
     private static string[] NamesOf(string name) => [name, NameList.Argument(name).Trim('"')];
@@ -121,17 +139,20 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
         }
     }
 
-    private IEnumerable<string> Fix()
+    private Remedy Fix()
     {
-        if (Obstacle is null && !Unhealthy.Any())
-            yield break;
         var names = request.Accept.Where(name => _met?.Contains(name) != false || _used.Contains(name))
             .Union(_left.Where(IsObstacle).Select(it => it.Name)).Union(Unhealthy);
         var removal = Obstacle is null ? "repair each wrong result" : "remove each difference in the target";
-        var options = (request.WaitMs is { } ms ? $" --wait {Math.Ceiling(ms / 1000.0)}s" : "")
-            + (request.Reverse ? " --reverse" : "");
-        yield return $"  Fix: {removal}. If the application can do without that, run "
-            + $"'millrace pipeline cutover {pipeline}{options} "
-            + $"--accept {string.Join(',', names.Select(ArgumentOf))}'";
+        var options = new List<CommandOption>();
+        if (request.WaitMs is { } ms)
+            options.Add(new("--wait", $"{Math.Ceiling(ms / 1000.0)}s"));
+        if (request.Reverse)
+            options.Add(new("--reverse"));
+        var list = string.Join(',', names.Select(ArgumentOf));
+        var unquoted = list.Replace("\"", "", StringComparison.Ordinal);
+        options.Add(new("--accept", unquoted) { Spelling = $"--accept {list}" });
+        return $"  Fix: {removal}. If the application can do without that, run "
+            + Remedy.Command(RemedyCommand.Cutover, pipeline, options);
     }
 }

@@ -58,8 +58,8 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
 
         _mayBeInUse = await pipeline.MayBeInUseAsync(cancellation);
         if (_mayBeInUse)
-            _report.Add("note: the target was called safe before, so its objects stay as they are. If that was a "
-                + $"rehearsal, first run {Remedy.UndoCutover(pipeline.Name)}");
+            _report.AddRemedy("note: the target was called safe before, so its objects stay as they are. If that was a "
+                + "rehearsal, first run " + Remedy.UndoCutover(pipeline.Name));
         string? obstacle;
         var setup = request.Reverse ? new ReverseSetup(pipeline, request, _report) : null;
         try

@@ -41,6 +41,7 @@ internal sealed class PipelineScope(OpenPipeline pipeline)
     /// <summary>Why the target cannot have all of the source's values; null if it can.</summary>
     public async Task<string?> LeftOutAsync(CutoverReport report, CancellationToken cancellation)
     {
+        report.AddCommands(_stored.Status.Commands);
         if (_stored.Status.Tables.Where(table => table.State == PipelineTable.SetAside).ToList() is [_, ..] aside)
         {
             report.Add((aside[0].Reason ?? "").Split('\n'));

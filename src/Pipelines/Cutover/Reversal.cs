@@ -50,6 +50,7 @@ internal sealed class Reversal(OpenPipeline pipeline, string name, CutoverReport
             : report.Refused("the databases differ, as when the old one is written after the cutover");
     }
 
-    private void AddLine() => report.Add($"pipeline {name} now writes each change of the new database to the old one, "
-        + $"and {pipeline.Name} stays paused. To move back, run 'millrace pipeline cutover {name}'");
+    private void AddLine() => report.AddRemedy(
+        $"pipeline {name} now writes each change of the new database to the old one, and {pipeline.Name} stays paused. "
+        + "To move back, run " + Remedy.Command(RemedyCommand.Cutover, name));
 }

@@ -83,7 +83,8 @@ public sealed partial class PipelineOption
             .Select(item => item.Trim().Replace(@"\,", ",", StringComparison.Ordinal)),
     ];
 
-    /// <summary>Gives the options that a message mentions outside its commands the names of another interface.
+    /// <summary>Gives the options that a message mentions outside its commands the names of another interface. It
+    /// replaces only declared names, so a message may have any wording.
     /// </summary>
     /// <param name="spell">Returns null to keep an option's name.</param>
     internal static string Respell(string message, Func<PipelineOption, string?> spell) =>
@@ -105,10 +106,10 @@ public sealed partial class PipelineOption
     }
 
     /// <summary>Adds the option to a request as a remedy's command has it.</summary>
-    /// <param name="text">Null for a flag.</param>
+    /// <param name="text">Null for a flag that is turned on.</param>
     internal PipelineRequest AddTo(PipelineRequest request, string? text) => With(request, Kind switch
     {
-        OptionKind.Flag => true,
+        OptionKind.Flag => text != "false",
         OptionKind.Choice => text,
         OptionKind.Names => (string[])[.. ItemsIn(request), .. Items([text ?? ""])],
         OptionKind.Texts => (string[])[.. ItemsIn(request), text ?? ""],

@@ -139,8 +139,8 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
         if (text is null)
             return null;
         failure ??= new Finding(ConnectorException.Failed, text, Cure: "");
-        if (failure.Commands?.Any(command => text.Contains(command.Quoted(), StringComparison.Ordinal)) == true)
-            return new Stop((failure.Remedy with { Text = text }).Map(ForThisPipeline).Text, WithOwnName(failure));
+        if (Remedy.Of(text, failure.Remedy.Commands) is { Commands: [_, ..] } message)
+            return new Stop(message.Map(ForThisPipeline).Text, WithOwnName(failure));
         var resume = "run " + Remedy.Resume(sink.Name);
         var remedy = failure.Cure.Length == 0 ? resume : failure.Remedy + ". Then " + resume;
         return new Stop($"{text}\n  Then {resume}", failure.With(remedy));

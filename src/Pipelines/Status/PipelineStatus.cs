@@ -56,6 +56,10 @@ public sealed record PipelineStatus(string Name, string State, string Source, st
     /// <summary>The latest events, the oldest first.</summary>
     public IReadOnlyList<PipelineEvent> History { get; init; } = [];
 
+    /// <summary>The commands of its findings, which the texts of its problem and its tables repeat.</summary>
+    [JsonIgnore]
+    public IEnumerable<RemedyCommand> Commands => Findings.SelectMany(finding => finding.Commands ?? []);
+
     /// <summary>Whether the first copies of the target and of the topics have ended.</summary>
     internal bool HasCopied { get; init; }
 

@@ -51,7 +51,7 @@ internal sealed record CutoverMark(Guid Id, CutoverStage Stage)
     /// <summary>Why the pipeline stops when it has something to write.</summary>
     public ConnectorException RefusalOf(string pipeline) => Stage is CutoverStage.Reversed or CutoverStage.Standby
         ? new($"pipeline {pipeline} must not run, because pipeline {Opposite} copies in the other direction",
-            $"use that pipeline. To end this one, run 'millrace pipeline delete {pipeline}'")
+            "use that pipeline. To end this one, run " + Remedy.Delete(pipeline))
         : new("the source has changed after a cutover, whose triggers and constraints in the target would act on the "
             + "change a second time", "if the application has moved to the target, stop what still writes the source. "
             + "Otherwise run " + Remedy.UndoCutover(pipeline));

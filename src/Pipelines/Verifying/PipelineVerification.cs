@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json.Serialization;
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
@@ -16,6 +17,10 @@ namespace Millrace.Pipelines.Verifying;
 /// <param name="Report">Lines for the user.</param>
 public sealed record PipelineVerdict(bool IsEqual, IReadOnlyList<string> Report)
 {
+    /// <summary>The commands in its report; null if it has none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<RemedyCommand>? Commands { get; init; }
+
     /// <summary>The rows, columns and tables that differ, or could not be compared.</summary>
     internal long Differences { get; init; }
 
@@ -24,6 +29,12 @@ public sealed record PipelineVerdict(bool IsEqual, IReadOnlyList<string> Report)
 
     /// <summary>Whether the pipeline stood still, so that a difference proves nothing.</summary>
     internal bool IsStalled { get; init; }
+
+    /// <summary>The verdict with those of some commands that its report has.</summary>
+    internal PipelineVerdict With(IEnumerable<RemedyCommand> commands) => this with
+    {
+        Commands = Remedy.Of(string.Join('\n', Report), commands).Commands is [_, ..] found ? found : null,
+    };
 }
 
 /// <summary>Compares a pipeline's target with its source, while both may change. It reads no table's topic.
@@ -54,7 +65,7 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
     /// <param name="repairs">Has the tables that differ copied again. The verdict is then about the result.</param>
     public async Task<PipelineVerdict> RunAsync(bool repairs, CancellationToken cancellation)
     {
-        var verdict = await DecideAsync(repairs, cancellation);
+        var verdict = (await DecideAsync(repairs, cancellation)).With(Remedy.Status(name).Commands);
         var passes = _passes.FindAll(pass => !pass.IsStalled && JournalProperties.HasJournal(pass.Capture.Given));
         try
         {
@@ -141,7 +152,7 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
             await new TargetRows(pass).CompareAsync(unread, cancellation);
         foreach (var table in tables.Where(it => it.Uncaptured.Count > 0))
             pass.ResultOf(table.Names.FullName).AddProblem($"{table.Names.FullName}: the source does not capture "
-                + $"{NameList.Of(table.Uncaptured)}. 'millrace pipeline status {name}' has the fix");
+                + $"{NameList.Of(table.Uncaptured)}. {Remedy.Status(name)} has the fix");
         foreach (var table in Status.Tables.Where(table => table.State == PipelineTable.SetAside))
             pass.ResultOf(table.Name).AddProblem($"{table.Name}: it is set aside, so the target gets no change of it");
         foreach (var (table, result) in pass.Tables)

@@ -100,7 +100,7 @@ internal sealed class Lineage(IReadOnlyList<ConnectorReport> connectors, IReadOn
     private IEnumerable<WrongResult> Spread(ObjectId origin, Finding found)
     {
         var seen = new HashSet<ObjectId> { origin };
-        var open = new Queue<(ObjectId, Finding, string)>([(origin, found, AcceptAt(origin, found))]);
+        var open = new Queue<(ObjectId, Finding, Remedy)>([(origin, found, AcceptAt(origin, found))]);
         while (open.TryDequeue(out var next))
         {
             var (id, finding, upstream) = next;
@@ -127,9 +127,9 @@ internal sealed class Lineage(IReadOnlyList<ConnectorReport> connectors, IReadOn
         ? ConnectorConfig.Split(Property(id.Name, Finding.AcceptedProperty))
         : _objects.GetValueOrDefault(id)?.Accepted ?? [];
 
-    private string AcceptAt(ObjectId id, Finding finding) => id.Kind switch
+    private Remedy AcceptAt(ObjectId id, Finding finding) => id.Kind switch
     {
-        ObjectId.Pipeline => $"run {Remedy.Alter(id.Name, "--accept", finding.Id)}",
+        ObjectId.Pipeline => "run " + Remedy.Alter(id.Name, "--accept", finding.Id),
         ObjectId.Connector when properties(id.Name) is { } given && JournalProperties.HasJournal(given) =>
             $"accept {finding.Id} in each reader of connector {id.Name}, with --accept of 'millrace pipeline alter' or "
             + "the option accept of ALTER SOURCE",

@@ -24,8 +24,8 @@ internal sealed record WrongResult(ObjectId Object, ObjectId? Origin, Finding Fi
 
     /// <summary>The same for a page, whose fix also says how to accept it.</summary>
     public Finding WithAccept =>
-        Finding.IsAccepted ? Shown : Shown.With(Finding.Remedy + $"\nTo accept it instead, {Accept}");
+        Finding.IsAccepted ? Shown : Shown.With(Finding.Remedy + "\nTo accept it instead, " + Accept);
 
     /// <summary>How a user accepts it.</summary>
-    public required string Accept { get; init; }
+    public required Remedy Accept { get; init; }
 }

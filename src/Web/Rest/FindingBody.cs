@@ -23,5 +23,5 @@ internal sealed record FindingBody(
         };
 
     public static FindingBody Of(WrongResult result) =>
-        Of(result.Shown) with { Object = result.Object, Origin = result.Origin, Accept = result.Accept };
+        Of(result.Shown) with { Object = result.Object, Origin = result.Origin, Accept = result.Accept.Text };
 }

@@ -70,9 +70,9 @@ internal static partial class PipelineRoutes
         var aborted = request.HttpContext.RequestAborted;
         var plan = await (name is null ? control.CreateAsync(wanted, isDryRun, aborted)
             : control.AlterAsync(name, wanted, isDryRun, aborted));
-        var errors = plan.Findings.Where(it => it.IsError).Select(it => $"{it.Problem}\n  Fix: {it.Fix}").ToList();
+        var errors = plan.Findings.Where(it => it.IsError).Select(it => $"{it.Problem}\n  Fix: " + it.Remedy).ToList();
         if (errors.Count > 0 && !isDryRun)
-            return Refused((400, string.Join('\n', errors.Append("Nothing was changed."))));
+            return RefusalOf(400, errors.Aggregate((all, next) => all + "\n" + next) + "\nNothing was changed.");
         return isDryRun || plan.Exists ? Json(plan) : Json(plan, StatusCodes.Status201Created);
     }
 
@@ -107,14 +107,27 @@ internal static partial class PipelineRoutes
         }
         catch (Exception e) when (e is not OperationCanceledException) // Each driver has its own exceptions.
         {
-            return e is PipelineException refused ? Refused(refused.Refusal) : Refused((e switch
+            return e switch
             {
-                UnauthorizedAccessException => StatusCodes.Status403Forbidden,
-                ConnectorException or ConfigException => StatusCodes.Status400BadRequest,
-                _ => StatusCodes.Status409Conflict,
-            }, e.Message));
+                PipelineException it => RefusalOf(StatusOf(it.Refusal), new(it.Message, it.Commands)),
+                ConnectorException it => RefusalOf(400, new(it.Message, it.Commands), it.Code),
+                UnauthorizedAccessException => Refused((403, e.Message)),
+                ConfigException => Refused((400, e.Message)),
+                _ => Refused((409, e.Message)),
+            };
         }
     }
+
+    private static IResult RefusalOf(int status, Remedy message, string? code = null) => Results.Json(
+        new RefusalBody(status, message.Text, code, message.Commands is [] ? null : message.Commands),
+        statusCode: status);
+
+    /// <summary>Connect's form of an error, with the typed parts of its message.</summary>
+    private sealed record RefusalBody(
+        [property: JsonPropertyName("error_code")] int Status,
+        string Message,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Code,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<RemedyCommand>? Commands);
 
     /// <summary>A class of its own, so that the options are not built when the server starts.</summary>
     private static class Bodies

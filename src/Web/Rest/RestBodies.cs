@@ -42,7 +42,9 @@ internal static class RestBodies
     public static Dictionary<string, string> Given(ConnectorJson json) =>
         json.Properties.Where(p => p.Value is not null).ToDictionary(p => p.Key, p => p.Value!);
 
-    public static IResult Refused(ConnectorRefusal refusal) => Refused((refusal.Kind switch
+    public static IResult Refused(ConnectorRefusal refusal) => Refused((StatusOf(refusal), refusal.Message));
+
+    public static int StatusOf(ConnectorRefusal refusal) => refusal.Kind switch
     {
         RefusalKind.Invalid => StatusCodes.Status400BadRequest,
         RefusalKind.Forbidden => StatusCodes.Status403Forbidden,
@@ -50,7 +52,7 @@ internal static class RestBodies
         RefusalKind.Conflict => StatusCodes.Status409Conflict,
         RefusalKind.TooLarge => StatusCodes.Status413PayloadTooLarge,
         _ => StatusCodes.Status500InternalServerError,
-    }, refusal.Message));
+    };
 
     public static IResult Refused((int Code, string Message) problem) =>
         Results.Json(new { error_code = problem.Code, message = problem.Message }, statusCode: problem.Code);

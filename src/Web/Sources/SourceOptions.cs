@@ -40,7 +40,7 @@ internal static class SourceOptions
     /// <summary>The same for a text whose commands are statements already.</summary>
     public static string Respell(string text, string source) =>
         PipelineOption.Respell(text, option => option.SqlName is { } name ? $"the option {name}" : null)
-            .Replace("resume the pipeline", $"run {Altering(source)} REFRESH;", StringComparison.Ordinal)
+            .Replace(Remedy.ResumePhrase, $"run {Altering(source)} REFRESH;", StringComparison.Ordinal)
             .Replace(";. ", "; ", StringComparison.Ordinal);
 
     public static string StatementOf(RemedyCommand command, string source)

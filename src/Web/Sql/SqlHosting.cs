@@ -140,7 +140,7 @@ public sealed class SqlHosting(
     {
         Origin = result.Origin?.ToString(),
         Fix = result.Finding.Cure,
-        Accept = result.Accept,
+        Accept = result.Accept.Text,
     };
 
     private void CheckModel(Caller caller, Uri address)

@@ -7,6 +7,7 @@ using Millrace.Base.Config;
 using Millrace.Commands.Answers;
 using Millrace.Commands.Cdc;
 using Millrace.Configuration;
+using Millrace.Connect;
 
 namespace Millrace.Commands.ConnectApi;
 
@@ -73,7 +74,7 @@ internal sealed class RestCall(ParseResult parsed, HttpClient client, Answer ans
         {
             var json = Parse(line) as JsonObject ?? throw new HttpRequestException("It responded with no JSON.");
             yield return json["error_code"] is not { } status ? json
-                : throw new RefusedException((HttpStatusCode)(int)status, $"{json["message"]}");
+                : throw RefusalOf((HttpStatusCode)(int)status, $"{json["message"]}", json);
         }
     }
 
@@ -85,8 +86,8 @@ internal sealed class RestCall(ParseResult parsed, HttpClient client, Answer ans
         var json = Parse(text);
         if (response.IsSuccessStatusCode && json is not null)
             return json;
-        if (!response.IsSuccessStatusCode && (json as JsonObject)?["message"] is { } message)
-            throw new RefusedException(response.StatusCode, $"{message}{ServerHttp.RemedyFor(response.StatusCode)}");
+        if (!response.IsSuccessStatusCode && json is JsonObject body && body["message"] is { } message)
+            throw RefusalOf(response.StatusCode, $"{message}{ServerHttp.RemedyFor(response.StatusCode)}", body);
         throw response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
                 or HttpStatusCode.ServiceUnavailable
             ? new RefusedException(
@@ -94,6 +95,13 @@ internal sealed class RestCall(ParseResult parsed, HttpClient client, Answer ans
             : new HttpRequestException(
                 $"It responded with status {(int)response.StatusCode} and no JSON.", null, response.StatusCode);
     }
+
+    private static RefusedException RefusalOf(HttpStatusCode status, string message, JsonObject body) =>
+        new(status, message)
+        {
+            Cause = body["code"]?.ToString(),
+            Commands = body["commands"]?.Deserialize<List<RemedyCommand>>(Answer.Json) ?? [],
+        };
 
     private static JsonNode? Parse(string text)
     {
@@ -112,6 +120,12 @@ internal sealed class RestCall(ParseResult parsed, HttpClient client, Answer ans
 internal sealed class RefusedException(HttpStatusCode status, string message) : Exception(message)
 {
     public HttpStatusCode Status => status;
+
+    /// <summary>The stable name of its cause; null if the server has sent none.</summary>
+    public string? Cause { get; init; }
+
+    /// <summary>The commands in its message.</summary>
+    public IReadOnlyList<RemedyCommand> Commands { get; init; } = [];
 
     public int Code => status switch
     {

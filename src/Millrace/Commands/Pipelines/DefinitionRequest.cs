@@ -3,6 +3,7 @@ using Millrace.Commands.ConnectApi;
 using Millrace.Configuration;
 using Millrace.Connect;
 using Millrace.Connect.Addresses;
+using Millrace.Pipelines;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
@@ -31,8 +32,13 @@ internal sealed class DefinitionRequest(PipelineRequest given)
             method, path, DefinitionOptions.BodyOf(request)));
     }
 
-    private static bool IsAbout(RefusedException refused, GivenUrl url) =>
-        refused.Message.StartsWith($"cannot use the {url.Role}:", StringComparison.Ordinal);
+    private static bool IsAbout(RefusedException refused, GivenUrl url) => refused.Cause switch
+    {
+        PipelineException.UnusableSource => url.Role == ConnectionString.Source,
+        PipelineException.UnusableTarget => url.Role == ConnectionString.Target,
+        null => ReleasedTexts.IsAboutUnusable(refused.Message, url.Role),
+        _ => false,
+    };
 
     /// <summary>PGPASSWORD may be meant for only one database. A URL without a password keeps the stored one.</summary>
     private async Task<PipelinePlan> SendAsync(GivenUrl[] urls, Func<PipelineRequest, Task<PipelinePlan>> send)
@@ -43,7 +49,11 @@ internal sealed class DefinitionRequest(PipelineRequest given)
         }
         catch (RefusedException refused) when (Array.Find(urls, url => IsAbout(refused, url)) is { } failed)
         {
-            var explained = new RefusedException(refused.Status, $"{refused.Message}\n{failed.Note}".TrimEnd());
+            var explained = new RefusedException(refused.Status, $"{refused.Message}\n{failed.Note}".TrimEnd())
+            {
+                Cause = refused.Cause,
+                Commands = refused.Commands,
+            };
             var bare = failed.WithoutFoundPassword();
             if (bare.Url == failed.Url)
                 throw explained;

@@ -6,6 +6,7 @@ using Millrace.Commands.Answers;
 using Millrace.Commands.ConnectApi;
 using Millrace.Commands.Server;
 using Millrace.Configuration;
+using Millrace.Connect;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Verifying;
 
@@ -29,21 +30,25 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
 
     public static string PathOf(string pipeline) => "pipelines/" + RestCall.PathOf(pipeline).Split('/')[1];
 
-    /// <summary>Adds --data to each quoted command of a text, so that it runs as it is printed.</summary>
-    public static string Runnable(string text, string? data)
+    /// <summary>Adds --data to each command of a text, so that it runs as it is printed.</summary>
+    /// <param name="commands">The commands of the response that has the text.</param>
+    public static string Runnable(string text, IEnumerable<RemedyCommand> commands, string? data)
     {
         if (data is null)
             return text;
         var word = PlainWord().IsMatch(data) ? data : '"' + Special().Replace(data, @"\$0") + '"';
-        return QuotedCommand().Replace(text, command => $"{command.Value} --data {word}");
+        var option = new CommandOption("--data", data) { Spelling = $"--data {word}" };
+        return Remedy.Of(text, commands) is { Commands: [_, ..] } typed
+            ? typed.Map(command => command with { Options = [.. command.Options, option] }).Text
+            : ReleasedTexts.AppendToCommands(text, $" {option}");
     }
 
-    public string Runnable(string text) => Runnable(text, Data);
+    public string Runnable(Remedy text) => Runnable(text.Text, text.Commands, Data);
 
     /// <summary>Prints a verdict, and returns its exit code.</summary>
     public int Show(PipelineVerdict verdict)
     {
-        var report = verdict.Report.Select(Runnable).ToList();
+        var report = verdict.Report.Select(line => Runnable(line, verdict.Commands ?? [], Data)).ToList();
         Answer.Show(verdict with { Report = report }, text => report.ForEach(text.WriteLine));
         return verdict.IsEqual ? ExitCode.Success : ExitCode.Failure;
     }
@@ -57,11 +62,13 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
         var status = await SendAsync<PipelineStatus>(HttpMethod.Get, PathOf(name) + (waits ? "?wait=true" : ""));
         return status with
         {
-            Problem = status.Problem is null ? null : Runnable(status.Problem),
-            Warnings = [.. status.Warnings.Select(Runnable)],
-            Findings = [.. status.Findings.Select(it => it with { Cure = Runnable(it.Cure) })],
-            Tables = [.. status.Tables.Select(it => it.Reason is null ? it : it with { Reason = Runnable(it.Reason) })],
+            Problem = status.Problem is null ? null : WithData(status.Problem),
+            Warnings = [.. status.Warnings.Select(WithData)],
+            Findings = [.. status.Findings.Select(it => it with { Cure = Runnable(it.Remedy) })],
+            Tables = [.. status.Tables.Select(it => it.Reason is null ? it : it with { Reason = WithData(it.Reason) })],
         };
+
+        string WithData(string text) => Runnable(text, status.Commands, Data);
     }
 
     /// <summary>The status that holds after this command. A pipeline that ends with it gets a moment to fail.</summary>
@@ -110,15 +117,12 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
         if (status.State is PipelineStatus.Failed or PipelineStatus.Retrying)
             return Failure.Lines($"{status.State}: {status.Problem}", ExitCode.Failure);
         var outcome = status.State == PipelineStatus.Paused
-            ? Runnable($"The pipeline is paused. The request takes effect after 'millrace pipeline resume {name}'.")
+            ? Runnable("The pipeline is paused. The request takes effect after " + Remedy.Resume(name) + ".")
             : status.Problem ?? "The target is up to date.";
         return Failure.Lines(
             Embedded is null ? outcome : $"{outcome}\nTo follow the source, run the command millrace replicate again.",
             ExitCode.Success);
     }
-
-    [GeneratedRegex("(?<=')millrace pipeline [^']+(?=')")]
-    private static partial Regex QuotedCommand();
 
     [GeneratedRegex(@"\A[\w./:@+-]+\z")]
     private static partial Regex PlainWord();

@@ -126,7 +126,8 @@ internal sealed class PipelineServer
         }
         catch (RefusedException refused)
         {
-            return Failure.Lines(PipelineCall.Runnable(refused.Message, result.GetValue(Data)), refused.Code);
+            var message = PipelineCall.Runnable(refused.Message, refused.Commands, result.GetValue(Data));
+            return Failure.Lines(message, refused.Code);
         }
         catch (HttpRequestException away)
         {

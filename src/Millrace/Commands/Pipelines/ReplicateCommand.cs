@@ -2,6 +2,7 @@ using System.CommandLine;
 using Millrace.Commands.Answers;
 using Millrace.Commands.Server;
 using Millrace.Configuration;
+using Millrace.Connect;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using static Millrace.Commands.Pipelines.DefinitionOptions;
@@ -88,7 +89,7 @@ internal sealed class ReplicateCommand
         var code = await new PipelineProgress(call, name).UntilStoppedAsync(outlivesTarget, embedded.Stopped);
         Console.Error.WriteLine(call.Runnable(
             $"Stopped. {(code == ExitCode.Success ? "Run" : "After the fix, run")} this command again to continue, or "
-            + $"end the pipeline with 'millrace pipeline delete {name}'."));
+            + "end the pipeline with " + Remedy.Delete(name) + "."));
         Console.Error.WriteLine(source.RetainsLog
             ? "Until then the source retains its WAL, which takes disk space."
             : "It can continue only while the source keeps its log from this moment on.");

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Millrace.Commands.ConnectApi;
+using Millrace.Connect;
 using Millrace.Pipelines.Status;
 
 namespace Millrace.Commands.Pipelines;
@@ -15,7 +16,7 @@ internal static class ResyncOutcome
         if (await FinishedAsync(call, name) is not { } status)
         {
             Console.Error.WriteLine(call.Runnable(
-                $"After the copy, 'millrace pipeline status {name}' shows how many rows it has deleted."));
+                "After the copy, " + Remedy.Status(name) + " shows how many rows it has deleted."));
             return;
         }
         var ofCopy = status.History.Reverse().TakeWhile(it => it.Kind != "copy").Reverse();

@@ -21,9 +21,10 @@ internal sealed record RemedyAction(string Label, string Consequence,
     public static IEnumerable<RemedyAction> Of(IReadOnlyList<RemedyCommand>? commands) =>
         (commands ?? []).Select(Of).OfType<RemedyAction>();
 
-    /// <summary>A wrong result can also be accepted.</summary>
+    /// <summary>A wrong result can also be accepted, which its fix may say already.</summary>
     public static IEnumerable<RemedyAction> Of(Finding finding) => Of(
-        finding.IsUnhealthy ? (finding.Remedy + Remedy.Alter("", "--accept", finding.Id)).Commands : finding.Commands);
+        finding.IsUnhealthy ? (finding.Remedy + Remedy.Alter("", "--accept", finding.Id)).Commands : finding.Commands)
+        .DistinctBy(action => (action.Label, action.Consequence));
 
     public static RemedyAction CopyAgain(string table) =>
         Resync("Copy again", $"Every row of {table} is compared again. {Replaces}", [table]);
@@ -55,6 +56,8 @@ internal sealed record RemedyAction(string Label, string Consequence,
             ("Keep the data", "The pipeline continues, and the target keeps this data and that of later drops."),
         [("--skip-migration", var id)] => ("Skip the migration",
             $"The pipeline continues without migration {id}. First make that change in the target yourself."),
+        [("--allow-source-code", "false")] =>
+            ("Refuse the source's code", "The pipeline no longer copies the source's code with a superuser's rights."),
         [("--allow-source-code", _)] => ("Allow the source's code",
             "All who own tables in the source can then run code with the rights of the target's user."),
         [("--adopt", _)] => ("Replace the target's rows", Replaces),
