@@ -57,6 +57,16 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
     public override async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation) => await QueryAsync(
         "SELECT DATABASEPROPERTYEX(DB_NAME(), 'Updateability')", cancellation) is [["READ_ONLY"]] ? [ReadOnly()] : [];
 
+    /// <summary>No session can turn foreign keys off, so all that are enabled are in effect.</summary>
+    public override string CascadeQuery(TableName name, bool inEffect) => $"""
+        SELECT OBJECT_SCHEMA_NAME(k.parent_object_id), OBJECT_NAME(k.parent_object_id), k.name,
+          COL_NAME(c.parent_object_id, c.parent_column_id), COL_NAME(c.referenced_object_id, c.referenced_column_id),
+          REPLACE(k.delete_referential_action_desc, '_', ' '), REPLACE(k.update_referential_action_desc, '_', ' ')
+        FROM sys.foreign_key_columns AS c JOIN sys.foreign_keys AS k ON k.object_id = c.constraint_object_id
+        WHERE k.referenced_object_id = OBJECT_ID({Dialect.Literal(Dialect.Quote(name))})
+          AND k.is_disabled = {(inEffect ? 0 : 1)} AND k.delete_referential_action <> 0
+        """;
+
     public override ValueTask DisposeAsync() => driver.DisposeAsync();
 
     /// <summary>With XACT_ABORT, any error would end the transaction. Some do so anyway, and then the undoing fails.

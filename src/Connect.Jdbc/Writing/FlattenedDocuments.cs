@@ -17,6 +17,7 @@ internal sealed partial class FlattenedDocuments(JdbcSettings settings, Action<F
     /// <summary>Every row may have the same cause, and a finding that has ended must be able to return.</summary>
     private const long RepeatMs = 1000;
 
+    private readonly bool _isOwnTransform = settings.FlattensDocuments;
     private readonly Dictionary<(string Name, TableName Table), long> _reportedAtMs = [];
 
     private Remedy CopyAgain => settings.IsPipeline ? "run " + Remedy.Resync(settings.Connector)
@@ -25,7 +26,15 @@ internal sealed partial class FlattenedDocuments(JdbcSettings settings, Action<F
     /// <summary>Null if the product cannot take whole documents.</summary>
     private Remedy? TakeWholeDocuments => !KeyMoves.Supports(settings.Url.Product) ? null
         : settings.IsPipeline ? "create the pipeline again with an empty target, which then gets whole documents"
-        : $"replace the transform with {nameof(DocumentToRow)}, drop the table, and reset the connector's offsets";
+        : _isOwnTransform
+            ? $"replace the transform with {nameof(DocumentToRow)}, drop the table, and reset the connector's offsets"
+            : $"fill a new table from a source without the transform, with {nameof(DocumentToRow)} in the sink";
+
+    /// <summary>A document that the source has flattened has its _id as a field, and as its key's only field id.
+    /// </summary>
+    public bool Has(SinkRecord record) => _isOwnTransform
+        || (!settings.IsPipeline && record.Key.Struct?.Schema.Fields is [{ Name: Id }]
+            && record.Row?.Schema.IndexOf("_id") >= 0 && settings.Documents == DocumentMode.None);
 
     public void Check(SinkRecord record, Layout layout)
     {

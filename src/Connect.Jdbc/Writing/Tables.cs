@@ -40,7 +40,7 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
     /// <summary>Receives the ways in which written rows differ from their records.</summary>
     public Action<Finding>? Found
     {
-        init => _flattened = value is not null && _settings.FlattensDocuments ? new(_settings, value) : null;
+        init => _flattened = value is null ? null : new(_settings, value);
     }
 
     public TableName OffsetsName => Qualified(TableName.Of(_settings.OffsetsTable.Split('.')));
@@ -82,7 +82,7 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
                 (record.Row ?? record.Before)?.Schema);
         var binding = mayChange && IsDocument(record, operation) ? BindDocumentAsync(record, shape, cancellation)
             : LayoutAsync(record, shape, cancellation);
-        return _flattened is null ? binding : CheckAsync(_flattened, record, binding);
+        return _flattened?.Has(record) == true ? CheckAsync(_flattened, record, binding) : binding;
     }
 
     /// <summary>Whether no later description of a table has replaced this one.</summary>

@@ -55,11 +55,10 @@ internal sealed class TransformOptions(
     /// </summary>
     public bool KeepsDrops => values.ContainsKey("pipeline.drops");
 
-    /// <summary>Whether the sink is relational, leaves an absent field's column as it is, and stores no headers.
+    /// <summary>Whether the records may reach a relational sink that leaves an absent field's column as it is.
     /// </summary>
-    public bool KeepsRemovedFields =>
-        bool.TryParse(values.GetValueOrDefault("documents.clear.absent.fields"), out var clears) && !clears
-        && values.GetValueOrDefault("primary.key.mode") != "record_header";
+    public bool KeepsRemovedFields => !IsInSink
+        || (bool.TryParse(values.GetValueOrDefault("documents.clear.absent.fields"), out var clears) && !clears);
 
     /// <summary>Whether a part of a value may be dropped. A source's events stay Debezium's.</summary>
     public bool MayTruncate => !IsInSink

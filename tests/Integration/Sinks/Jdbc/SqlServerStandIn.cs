@@ -23,6 +23,9 @@ internal sealed class SqlServerStandIn : ISqlServerDriver
     /// <summary>The rows that were last copied into each staging table.</summary>
     public Dictionary<string, List<string?[]>> Staged { get; } = [];
 
+    /// <summary>For each table, the one whose column parent refers to its column id with ON DELETE CASCADE.</summary>
+    public Dictionary<string, string> Children { get; } = [];
+
     /// <summary>The answer to the next transaction, in place of success.</summary>
     public DriverResponse? NextFailure { get; set; }
 
@@ -93,6 +96,9 @@ internal sealed class SqlServerStandIn : ISqlServerDriver
                            let session = _owners.GetValueOrDefault((literals[0], it.Topic, it.Partition))
                            where session is not null
                            select new[] { it.Topic, it.Partition, null, session }];
+            case SelectStatement when table == "foreign_key_columns"
+                && Children.TryGetValue(literals[^1][1..^1], out var child):
+                return [[null, child, "refers", "parent", "id", "CASCADE", "NO ACTION"]];
             case SelectStatement when table == "tables":
                 return [.. _catalog.Keys.Select(known => new[] { "dbo", known, "1", "1" })];
             case DeleteStatement when table == "millrace_pipelines" && literals is [_, "copy"]:

@@ -52,6 +52,29 @@ public sealed class SqlServerTests
         Assert.Equal(["table_without_key"], (await rig.PreflightAsync()).Select(finding => finding.Name));
     }
 
+    [Fact]
+    public async Task ADeleteThatCascadesToRowsOfTheSourceIsWrong()
+    {
+        await using var parents = Rig();
+        await using var children = Rig();
+        await using var grandchildren = Rig();
+        foreach (var rig in (JdbcRig[])[parents, children, grandchildren])
+            await rig.WriteAsync(rig.Record(1, """{"id":1,"parent":1}"""));
+        _server.Children[parents.Table] = children.Table;
+        _server.Children[children.Table] = grandchildren.Table;
+
+        await children.WriteAsync(children.Record(2, null));
+        Assert.Empty(children.Found);
+        await parents.WriteAsync(parents.Record(2, null));
+        await children.WriteAsync(children.Record(1, null, ("__debezium.newkey", """{"id":3}""")),
+            children.Record(3, """{"id":3,"parent":1}""", ("__debezium.oldkey", """{"id":1}""")));
+
+        Assert.All([parents, children], rig => Assert.True(
+            rig.Found is [{ Name: "deletes_cascade", IsWrong: true } found]
+                && found.Problem.Contains(grandchildren.Table, StringComparison.Ordinal),
+            string.Join('\n', rig.Found)));
+    }
+
     [Theory]
     [InlineData("insert")]
     [InlineData("update")]
