@@ -83,7 +83,7 @@ internal sealed class ChangeStream : IDisposable
                 if (isFirst)
                     await StartAsync(next, cancellation);
                 isFirst = false;
-                if (next.Kind == EventKind.Heartbeat && isOfPipeline)
+                if (next.Kind == EventKind.Heartbeat && (isOfPipeline || _server.IsMariaDb))
                     await RequirePositionAsync(cancellation);
                 if (next.Kind is EventKind.Gtid or EventKind.Query)
                     publisher.Decoder ??= stream.Decoder.ForReplay();

@@ -96,6 +96,27 @@ public abstract partial class BinlogContract
             source.IsMariaDb ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS", $"INSERT t VALUES (1, '{value}')");
     }
 
+    /// <summary>MariaDB keeps a stream open if a reset replaces its file by one of the same name.</summary>
+    [Fact]
+    public async Task ResetOfTheFirstBinlogStopsARunningConnector()
+    {
+        await using var source = await DatabaseAsync(Simple);
+        await using var rig = Connector(source, await source.PlainUserAsync());
+        var reset = source.IsMariaDb ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS";
+        await source.SqlAsync(reset);
+        await rig.StartAsync();
+        await source.SqlAsync([.. Enumerable.Range(1, 5).Select(id => $"INSERT t VALUES ({id}, 'read')")]);
+        await rig.RecordsAsync(rig.TopicOf("t"), 5);
+
+        await source.SqlAsync(reset, "DELETE FROM t WHERE id = 1");
+
+        Assert.Contains("gap.policy=resync", (await FailureAsync(rig, starts: false)).Remedy, StringComparison.Ordinal);
+        rig.Set("gap.policy=resync");
+        await rig.StartAsync();
+        await rig.VerifiedAsync();
+        await rig.AssertFoldsToTableAsync("t");
+    }
+
     /// <summary>flink-cdc#4072: a set such as 1-7:9-10 was resumed as 1-10, which lost a transaction.</summary>
     [Fact]
     public async Task GtidsOutOfOrderOrOfANewSourceAreNotLost()
