@@ -28,6 +28,10 @@ public sealed record Finding(string Name, string Problem, string Cure)
     /// <summary>Whether a user has accepted the wrong result by its name.</summary>
     public bool IsAccepted { get; init; }
 
+    /// <summary>Whether only a topic is wrong, so that a pipeline's target is not.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsOnlyOfTopic { get; init; }
+
     /// <summary>The full name of the table, or the name of the topic or view; null if it concerns no single one.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -172,6 +172,7 @@ internal sealed record CopyPlan(TargetState Start)
         {
             Phase = TablePhase.Following,
             Reason = null,
+            IsRequested = false,
             KeepsUsersRows = false,
             HasConsent = false,
             AddedColumns = null,

@@ -52,6 +52,10 @@ internal sealed record TableProgress(TablePhase Phase)
     /// <summary>Why it is not followed.</summary>
     public string? Reason { get; init; }
 
+    /// <summary>Whether that reason is a user's request, and not a restore or something that the source has done.
+    /// </summary>
+    public bool IsRequested { get; init; }
+
     /// <summary>
     /// While it is stale: whether the journal has every removal in the source, and no user has asked to delete rows.
     /// Any other row that only the target has is then the user's.

@@ -14,8 +14,6 @@ namespace Millrace.Pipelines.Core;
 /// </summary>
 internal sealed record TargetState
 {
-    public const string RequestedReason = "a user has requested it";
-
     /// <summary>Older ones are forgotten. A copy then takes a rename for a drop, and asks for consent.</summary>
     private const int MaxMissed = 2000;
 
@@ -142,7 +140,7 @@ internal sealed record TargetState
     /// <param name="keepsRows">Whether the request leaves the rows that the user has added to the target.</param>
     public TargetState Take(RepairRequest request, bool isOwn, bool keepsRows = false)
     {
-        var reason = request.IsOfRestore ? "the server was restored from a backup" : RequestedReason;
+        var reason = request.IsOfRestore ? "the server was restored from a backup" : "a user has requested it";
         var tables = request.OverwritesTarget || request.Tables is null ? null : WithCompanions(request.Tables);
         var ordered = Order(tables, reason, (keepsRows || request.KeepsRows) && !request.OverwritesTarget);
 
@@ -152,6 +150,7 @@ internal sealed record TargetState
         {
             Phase = table.Phase == TablePhase.SetAside ? TablePhase.Waiting : table.Phase,
             Reason = reason,
+            IsRequested = !request.IsOfRestore,
             IsOwned = table.IsOwned || MayReplace(table),
             HasNewName = table.HasNewName && !MayReplace(table),
             DroppedPartition = isOwn ? null : table.DroppedPartition,
@@ -170,6 +169,7 @@ internal sealed record TargetState
         {
             Phase = TablePhase.SetAside,
             Reason = problem,
+            IsRequested = false,
             KeepsUsersRows = false,
         });
 
@@ -183,6 +183,7 @@ internal sealed record TargetState
         {
             Phase = TablePhase.Deselected,
             Reason = null,
+            IsRequested = false,
             KeepsUsersRows = false,
             IsHalfMigrated = false,
         });

@@ -89,8 +89,7 @@ internal sealed class PipelineScope(OpenPipeline pipeline)
         ];
     }
 
-    /// <summary>The target has a row that is too large for its topic.</summary>
-    private static bool MayBeOfTarget(Finding finding) => finding.IsWrong && finding.Name != "row_too_large";
+    private static bool MayBeOfTarget(Finding finding) => finding is { IsWrong: true, IsOnlyOfTopic: false };
 
     /// <summary>
     /// Whether the cutover removes a finding's cause, or compares its subject again and reports what it finds then.

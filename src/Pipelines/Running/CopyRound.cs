@@ -214,8 +214,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
             Archives = kept.Archives,
             MayHaveUsersRows = kept.WithUsersRows.Contains,
             ChangesOf = (table, token) => RowsAsync(from, at, name => name == table, token),
-            MayHaveLostRows =
-                table => state.Tables[table] is { KeepsUsersRows: false, Reason: not TargetState.RequestedReason },
+            MayHaveLostRows = table => state.Tables[table] is { KeepsUsersRows: false, IsRequested: false },
             HasConsent = table => state.Tables[table].HasConsent,
             DroppedPartitionOf = table => state.Tables[table].DroppedPartition,
             AddedColumnsOf = table => state.Tables[table].AddedColumns ?? [],

@@ -50,11 +50,12 @@ internal sealed class LargeEvents(RequestRouter router, TargetContext context)
         var key = Encoding.UTF8.GetString(ChangeEvent.PayloadOf(record.Key));
         var fix = size <= MaxBytes ? $"raise {SizeLimit} of the topic"
             : "make the row smaller or exclude its large column";
-        context.Found(Finding.Wrong(FindingName, table.FullName,
+        var finding = Finding.Wrong(FindingName, table.FullName,
             $"topic {change.Topic} lacks a change of {table.FullName} with the key {key}: its event has "
             + $"{record.Length} bytes, and the limit is {limit}",
             $"{fix}, and run " + Remedy.Resync(context.Capture[CaptureProperties.TopicPrefix], table.FullName)
-            + ". Only readers of the topic are affected"));
+            + ". Only readers of the topic are affected");
+        context.Found(finding with { IsOnlyOfTopic = true });
         return record with { ValueBytes = value, Headers = [new(Header, Encoding.UTF8.GetBytes($"{record.Length}"))] };
     }
 
