@@ -121,7 +121,8 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
             head.Queue = Queued(head.Queue, due, config);
             await head.CommitAsync(cancellation);
         }
-        var next = await new CoverageUpdate(sql, config, filter).NextAsync(before, now, all, published, cancellation);
+        var update = new CoverageUpdate(sql, config, filter);
+        var next = await update.NextAsync(before, now, all, published, cancellation);
 
         // The member of a dropped table stays, so that another table of its name is reported as table_replaced.
         var dropped = before.Members.Where(m => m.Relation != 0 && IsFromStart(m))
@@ -129,7 +130,7 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
         next = next with { Members = [.. next.Members, .. dropped] };
         foreach (var gap in warnings)
             Warn(gap, published, config, progress, log);
-        await StoreFaultsAsync(head, LeftRows.Find(before.Coverage, next.Coverage!), chosen, cancellation);
+        await StoreFaultsAsync(head, update.Faults, chosen, cancellation);
         if (!next.ToJson().AsSpan().SequenceEqual(before.ToJson()))
             output.Publication = next;
         Report(unread, before);

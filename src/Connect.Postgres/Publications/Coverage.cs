@@ -26,6 +26,9 @@ internal sealed record Coverage(IReadOnlyList<uint> Tables, IReadOnlyDictionary<
     /// </summary>
     public IReadOnlyDictionary<uint, uint>? Roots { get; init; }
 
+    /// <summary>The columns that rules hide; null if there are no such rules, and like <see cref="Owners"/>.</summary>
+    public IReadOnlyList<HiddenPlace>? Hidden { get; init; }
+
     /// <summary>The coverage of the given tables and their partitions.</summary>
     public static Coverage Of(IEnumerable<TableDescription> tables, IReadOnlyList<TableDescription> all)
     {

@@ -80,8 +80,9 @@ internal sealed class PublicationStart(NpgsqlConnection sql, ConnectorConfig con
             NewTables.Warn(gap, published, config, progress, log);
         await FindUnreadAsync(now, published, cancellation);
         history.AwaitsMigration = false;
-        var next = await new CoverageUpdate(sql, config, filter).NextAsync(_before, now, _all, published, cancellation);
-        foreach (var fault in LeftRows.Find(_before?.Coverage, next.Coverage!))
+        var update = new CoverageUpdate(sql, config, filter);
+        var next = await update.NextAsync(_before, now, _all, published, cancellation);
+        foreach (var fault in update.Faults)
             progress.Findings.Remember(fault, log);
         return next;
     }

@@ -14,6 +14,10 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
     DefaultDates defaults, TableHistory history, Action<Notice> log)
 {
     private const int MaxLabels = 10_000;
+
+    /// <summary>An earlier WAL sender keeps a partition's root for as long as it runs.</summary>
+    private const int FirstToNoticeDetach = 15;
+
     private readonly CommitVisibility _visibility = new(connection, log);
     private readonly Dictionary<uint, TableSchema?> _tables = [];
     private readonly Dictionary<uint, Relation> _relations = [];
@@ -77,8 +81,11 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
     {
         if (Transaction is { } transaction)
             await _visibility.AwaitDdlAsync(transaction, cancellation);
+        var wasDescribed = _relations.ContainsKey(relation.Id);
         _relations[relation.Id] = relation;
         var partition = _last?.Partitions.FirstOrDefault(p => p.Oid == relation.Id);
+        if (wasDescribed && partition is null && _last is { Kind: 'p' } root)
+            await CheckDetachedAsync(root, relation, cancellation);
         if (partition is not null && partition.As(relation) is var now
             && (now.ReplicaIdentity != partition.ReplicaIdentity
                 || !now.KeyColumns.SequenceEqual(partition.KeyColumns)))
@@ -94,7 +101,8 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
         var catalog = new Catalog(connection);
         var found = await catalog.TablesAsync([relation.Id], cancellation);
         var table = history.Complete(
-            found.Count > 0 ? await defaults.DatedAsync(found[0], cancellation) : null, relation);
+            found.Count > 0 ? await defaults.DatedAsync(found[0], cancellation) : null, relation,
+            WasInherited(relation.Id));
         _last = table = table with
         {
             Partitions = [.. table.Partitions.Select(p => _relations.TryGetValue(p.Oid, out var r) ? p.As(r) : p)],
@@ -110,6 +118,17 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
         var schema = _tables[relation.Id] = schemas.Build(table, relation, catalog.Types);
         rows?.Describe(relation.Id, schema, !filter.KeepsRows(table) ? null
             : await catalog.ShapeAsync(relation.Id, null, cancellation));
+    }
+
+    /// <summary>For a table that is described again right after a root, of which it is no partition.</summary>
+    private async Task CheckDetachedAsync(TableDescription root, Relation relation, CancellationToken cancellation)
+    {
+        if (connection.PostgreSqlVersion.Major >= FirstToNoticeDetach || relation.Id == root.Oid)
+            return;
+        var hasRootsColumns = relation.Columns.Select(c => c.Name).ToHashSet()
+            .SetEquals(_relations[root.Oid].Columns.Select(c => c.Name));
+        if (hasRootsColumns && await new Catalog(connection).NamesAsync([relation.Id], cancellation) is [var detached])
+            history.ReportDetached(root.FullName, detached.FullName);
     }
 
     /// <summary>Whether a table is captured. Its name comes from the stream, its parents from the catalog.</summary>

@@ -2,6 +2,7 @@ using Millrace.Base;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks;
+using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Schemas.Tables;
 
@@ -41,11 +42,13 @@ internal sealed class TableHistory
     /// <summary>Returns the table with its name from the stream and its last known parents.</summary>
     /// <param name="found">The catalog's description; null if the table was dropped.</param>
     /// <param name="relation">The stream's description.</param>
-    public TableDescription Complete(TableDescription? found, Relation relation)
+    /// <param name="wasInherited">Whether the table was chosen through a parent.</param>
+    public TableDescription Complete(TableDescription? found, Relation relation, bool wasInherited)
     {
-        var known = _shapes.GetValueOrDefault(relation.Id)?.Table;
+        var mayHaveLostParents = found is null || (wasInherited && found.Parents.Count == 0);
+        var known = _shapes.GetValueOrDefault(relation.Id)?.Table ?? (mayHaveLostParents ? Sibling(relation) : null);
         if (found is null)
-            return Dropped(relation, known ?? Sibling(relation));
+            return Dropped(relation, known);
         var table = found.NamedAs(relation) with { Aliases = [found.FullName] };
         return found.Parents.Count > 0 || known is not { Parents.Count: > 0 } ? table : table with
         {
@@ -74,6 +77,15 @@ internal sealed class TableHistory
         CheckOldRows(table.As(relation), key);
         if (before is not null)
             CheckHidden(before, now);
+    }
+
+    /// <summary>Reports that the stream has a detached partition's changes under its former root's name.</summary>
+    public void ReportDetached(string root, string partition)
+    {
+        const string Code = "detached_partition_sent";
+        var problem = $"PostgreSQL 14 sends the changes of the detached partition {partition} as those of {root}";
+        _findings.Add(Finding.Wrong(Code, root, problem, "restart the connector, which ends that"), _log);
+        _findings.Remember(new TopicFault(Code, problem, [root]) { Repair = FaultRepair.Sweep }, _log);
     }
 
     /// <summary>A migration announces the new key to the topic's readers.</summary>
@@ -118,14 +130,10 @@ internal sealed class TableHistory
             var visible = now.Columns.Contains(column) ? [column]
                 : now.Columns.Except(before.Columns).Except(now.Hidden.Keys).ToList();
             if (visible.Count > 0)
-                _findings.Remember(new TopicFault("column_no_longer_hidden",
+                _findings.Remember(UnhiddenColumns.FaultOf(now.Table.FullName, property,
                     $"{property} hid {before.Table.FullName}.{column}, but after a rename it does not match "
                     + $"{TableChecks.Names(visible.Select(name => $"{now.Table.FullName}.{name}"))}, which is "
-                    + "published unchanged", [now.Table.FullName])
-                {
-                    Repair = FaultRepair.Acceptance,
-                    Advice = $"add the new name to {property} as schema.table.column, and remove the published values",
-                }, _log);
+                    + "published unchanged"), _log);
         }
     }
 
@@ -141,8 +149,8 @@ internal sealed class TableHistory
     }
 
     /// <summary>
-    /// Finds a partition with the same columns. A table dropped before the start may have been a partition, and
-    /// applying a sibling's rules keeps hidden columns hidden.
+    /// Finds a partition with the same columns. A table that was dropped or detached before the start may have been a
+    /// partition, and applying a sibling's rules keeps hidden columns hidden.
     /// </summary>
     private TableDescription? Sibling(Relation relation) => _shapes.Values.Select(shape => shape.Table)
         .FirstOrDefault(t => t.Parents.Count > 0 && t.Columns.Where(c => c.Generated is null).Select(c => c.Name)

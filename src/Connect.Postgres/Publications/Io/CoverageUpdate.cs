@@ -2,13 +2,17 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Replication.Io;
 using Millrace.Connect.Postgres.Tables;
+using Millrace.Connect.Postgres.Tables.Io;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Publications.Io;
 
-/// <summary>Builds the state to store once the snapshots of unread tables are queued.</summary>
+/// <summary>Builds the state to store once the snapshots of unread tables are queued. Used once.</summary>
 internal sealed class CoverageUpdate(NpgsqlConnection sql, ConnectorConfig config, TableFilter filter)
 {
+    /// <summary>What the difference between the two states has left wrong in the topics.</summary>
+    public List<TopicFault> Faults { get; } = [];
+
     /// <param name="before">The state so far; null at the first start.</param>
     /// <param name="now">The current publication.</param>
     /// <param name="all">All tables.</param>
@@ -19,7 +23,10 @@ internal sealed class CoverageUpdate(NpgsqlConnection sql, ConnectorConfig confi
     {
         var coverage = Coverage.Of(covered, all);
         if (!JournalProperties.HasJournal(config.All) && !config[MigrationProperties.Provide])
-            coverage = LeftRows.Tracked(coverage, before?.Coverage, all);
+        {
+            coverage = await WithHiddenAsync(LeftRows.Tracked(coverage, before?.Coverage, all), before, cancellation);
+            Faults.AddRange(LeftRows.Find(before?.Coverage, coverage));
+        }
         var published = new PublishedTables(now);
         var unchosen = all.Where(t => published.Brings(t) && (t.Kind == 'r' || now.ViaRoot)).Select(t => t.Oid)
             .Except(coverage.Tables).Except(coverage.Partitions.Keys);
@@ -37,5 +44,17 @@ internal sealed class CoverageUpdate(NpgsqlConnection sql, ConnectorConfig confi
             Unchosen = [.. unchosen.Order()],
             Coverage = coverage with { Lists = filter.Lists, Inherited = inherited },
         };
+    }
+
+    private async Task<Coverage> WithHiddenAsync(
+        Coverage coverage, PublicationState? before, CancellationToken cancellation)
+    {
+        var columns = new UnhiddenColumns(filter.Columns);
+        if (!columns.HasRules)
+            return coverage;
+        var tables = await new Catalog(sql).TablesAsync(
+            [.. coverage.Tables.Union(coverage.Partitions.Keys)], cancellation);
+        Faults.AddRange(columns.Find(before?.Coverage?.Hidden ?? [], tables.IntersectBy(coverage.Tables, t => t.Oid)));
+        return coverage with { Hidden = columns.PlacesIn(tables) };
     }
 }

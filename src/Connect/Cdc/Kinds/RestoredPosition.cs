@@ -16,7 +16,7 @@ public static class RestoredPosition
         IsMarked(position) || position is not [_, _, .., (byte)'}'] ? position : [.. position[..^1], .. Ending];
 
     /// <summary>The tables that signals have added to a source. Only its position records them.</summary>
-    public static IEnumerable<string> AddedTablesIn(byte[] position) => CaptureOffset.AddedTablesIn(position);
+    public static IEnumerable<string> AddedTablesIn(byte[] position) => CaptureOffset.QueueIn(position).AddedTables;
 
     internal static bool IsMarked(byte[]? position) => position.AsSpan().EndsWith(Ending);
 

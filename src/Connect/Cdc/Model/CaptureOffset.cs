@@ -36,17 +36,17 @@ internal sealed record CaptureOffset(LogPosition Log, SnapshotQueue Queue, Captu
             stored?["lists"].Deserialize<Dictionary<string, string>>()));
     }
 
-    /// <summary>The tables that signals have added to a source; none for a value that is no position.</summary>
-    public static IEnumerable<string> AddedTablesIn(byte[] position)
+    /// <summary>The queue that is stored with a position; an empty one for a value that is no position.</summary>
+    public static SnapshotQueue QueueIn(byte[]? position)
     {
         try
         {
-            return position.AsSpan().IndexOf(Encoding.UTF8.GetBytes(QueueMember)) < 0 ? []
-                : SnapshotQueue.FromJson(JsonNode.Parse(position)?[QueueMember]?.AsObject()).AddedTables;
+            return position.AsSpan().IndexOf(Encoding.UTF8.GetBytes(QueueMember)) < 0 ? SnapshotQueue.Empty
+                : SnapshotQueue.FromJson(JsonNode.Parse(position)?[QueueMember]?.AsObject());
         }
         catch (Exception e) when (IsMalformed(e))
         {
-            return [];
+            return SnapshotQueue.Empty;
         }
     }
 

@@ -1,4 +1,6 @@
 using Millrace.Base;
+using Millrace.Client;
+using Millrace.Client.Routing;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
@@ -16,6 +18,8 @@ namespace Millrace.Connect.Cdc.Tasks;
 /// </summary>
 internal sealed class SourceConnector : CaptureConnector
 {
+    private static readonly TimeSpan FaultsBackoff = TimeSpan.FromSeconds(5);
+
     private readonly SourceKind _kind;
     private readonly SourceProgress _progress;
     private readonly SourceRun _run;
@@ -61,8 +65,9 @@ internal sealed class SourceConnector : CaptureConnector
         }
     }
 
-    private protected override Task WatchAsync(bool isResting, CancellationToken cancellation) =>
-        _run.WatchAsync(isResting, cancellation);
+    private protected override Task WatchAsync(bool isResting, CancellationToken cancellation) => Task.WhenAll(
+        _run.WatchAsync(isResting, cancellation),
+        isResting && !HasJournal ? ShowStoredFaultsAsync(cancellation) : Task.CompletedTask);
 
     private protected override bool IsRetriable(Exception error) =>
         _run.IsRetriable(error) || (_hasWorked && error is not (ConnectorException or ConfigException));
@@ -85,6 +90,25 @@ internal sealed class SourceConnector : CaptureConnector
         if (_run.Explain(error) is not { } refusal)
             return KafkaErrors.Translate(error, Config);
         return _hasWorked ? new IOException(refusal.Problem) : refusal;
+    }
+
+    /// <summary>The topics stay wrong while the connector is paused or stopped.</summary>
+    private async Task ShowStoredFaultsAsync(CancellationToken cancellation)
+    {
+        using var router = new RequestRouter(Config.ClientSettings(BootstrapServers));
+        while (true)
+        {
+            try
+            {
+                var stored = await new OffsetStore(router, Config, Keys, Log).PeekAsync(cancellation);
+                new FaultReport(Config, Progress.Findings, Log).Show(CaptureOffset.QueueIn(stored.Position));
+                return;
+            }
+            catch (ClusterException)
+            {
+                await Task.Delay(FaultsBackoff, cancellation);
+            }
+        }
     }
 
     private void Committed(ISourceOffset committed, int transactions)
@@ -120,6 +144,8 @@ internal sealed class SourceConnector : CaptureConnector
         };
         var stored = HasJournal ? await OpenJournalAsync(context, failed, cancellation)
             : await output.OpenAsync(failed, cancellation);
+        if (!HasJournal)
+            context.Faults.Show(CaptureOffset.QueueIn(stored.Position)); // The database may be down.
         context.IsRestored = RestoredPosition.IsMarked(stored.Position);
         _hasWorked |= HasJournal && stored.Position is not null;
         var unfinished = DebeziumSnapshot.UnfinishedIn(stored.Position);

@@ -1,5 +1,8 @@
 using System.Text.Json.Nodes;
 using Confluent.Kafka;
+using Millrace.Connect.Cdc.Tasks;
+using Millrace.Connect.Postgres;
+using Millrace.Shared;
 
 namespace Millrace.Integration.Connect.Source;
 
@@ -35,9 +38,21 @@ public sealed class WrongTopicTests(Servers servers)
 
         await AssertEqualAsync(scene, "again");
         Assert.DoesNotContain(TopicReader.Read(servers.Bootstrap, ["wrong_left.public.parts"]), it => it.Value is null);
-        await using var third = scene.Start();
-        await third.StreamingAsync();
-        await UntilWrongAsync(third, "rows_left_behind:public.parts");
+        await using (var third = scene.Start())
+        {
+            await third.StreamingAsync();
+            await UntilWrongAsync(third, "rows_left_behind:public.parts");
+        }
+
+        await using var paused = new SourceConnector(
+            new PostgresKind(), PostgresConfig.Of(scene.Properties), servers.Bootstrap, _ => { });
+        paused.Rest();
+        scene.Set("database.user=nobody");
+        await using var refused = scene.Start();
+        await Poll.Until(
+            () => new[] { paused.Status, refused.Status }.All(
+                status => status.Findings.Any(it => it.Id == "rows_left_behind:public.parts")),
+            () => $"{paused.Status}\n{refused.Status}");
     }
 
     [Fact]
@@ -103,6 +118,59 @@ public sealed class WrongTopicTests(Servers servers)
         await UntilWrongAsync(second, "messages_missed:public.outbox");
         Assert.EndsWith("add messages_missed:public.outbox to findings.accepted",
             second.Status.Findings.Single(it => it.IsWrong).Cure, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task HiddenColumnsThatGetOtherNamesDuringAStopStayHiddenOrAreReported()
+    {
+        var scene = await CaptureScene.CreateAsync(servers, "wrong_hidden", """
+            CREATE TABLE renamed (id int PRIMARY KEY, secret text); CREATE TABLE freed (LIKE renamed INCLUDING ALL);
+            CREATE TABLE parts (LIKE renamed INCLUDING ALL) PARTITION BY RANGE (id);
+            CREATE TABLE low PARTITION OF parts FOR VALUES FROM (0) TO (10);
+            CREATE TABLE high PARTITION OF parts DEFAULT
+            """, "table.include.list=public.(renamed|freed|parts) publication.autocreate.mode=all_tables "
+            + "column.exclude.list=public.(renamed|freed|parts).secret");
+        await using (var first = scene.Start())
+            await scene.EventsAsync(first);
+
+        await scene.SqlAsync("INSERT INTO parts VALUES (1, 'private')");
+        await scene.SqlAsync("ALTER TABLE renamed RENAME secret TO known; ALTER TABLE parts DETACH PARTITION low");
+        scene.Set("column.exclude.list=public.(renamed|parts).secret");
+        await using (var second = scene.Start())
+        {
+            await UntilWrongAsync(second, "column_no_longer_hidden:public.renamed");
+            Assert.Equal("low:c1", await scene.EventsAsync(second));
+        }
+
+        var detached = Assert.Single(TopicReader.Read(servers.Bootstrap, ["wrong_hidden.public.low"]));
+        Assert.DoesNotContain("private", detached.Value, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ChangesThatPostgres14SendsForADetachedPartitionAreReportedAndEndWithARestart()
+    {
+        await using var old = new Servers { Binaries = TestServers.Require("postgresql14", "bin") };
+        await old.InitializeAsync();
+        var scene = await CaptureScene.CreateAsync(old, "wrong_detached", """
+            CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY RANGE (id);
+            CREATE TABLE low PARTITION OF parts FOR VALUES FROM (0) TO (10);
+            CREATE TABLE high PARTITION OF parts DEFAULT
+            """, "table.include.list=public.parts publish.via.partition.root=true");
+        const string Left = "rows_left_behind:public.parts", Sent = "detached_partition_sent:public.parts";
+        await using (var first = scene.Start())
+        {
+            await scene.EventsAsync(first, "INSERT INTO parts VALUES (1), (11)");
+            await scene.EventsAsync(first, "ALTER TABLE parts DETACH PARTITION low");
+            await UntilWrongAsync(first, Left);
+            Assert.Equal("parts:c1 parts:c11 parts:c2", await scene.EventsAsync(first, "INSERT INTO low VALUES (2)"));
+            await UntilWrongAsync(first, Sent, Left);
+        }
+
+        await using var second = scene.Start();
+        Assert.Equal("parts:c1 parts:c11 parts:c2", await scene.EventsAsync(second, "INSERT INTO low VALUES (3)"));
+        await UntilWrongAsync(second, Sent, Left);
+        Assert.All(second.Status.Findings.Where(it => it.IsWrong),
+            finding => Assert.Contains("millrace cdc snapshot", finding.Cure, StringComparison.Ordinal));
     }
 
     private static Task UntilWrongAsync(ConnectorUnderTest connector, params string[] names) => connector.UntilAsync(
