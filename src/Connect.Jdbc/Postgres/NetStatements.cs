@@ -22,6 +22,9 @@ internal sealed class NetStatements(PostgresDialect dialect)
     /// <summary>So many rows keep the server busy while the next table's statements are made.</summary>
     private const int MinEarlyRows = 200;
 
+    /// <summary>The server begins a statement only when it has all of its rows.</summary>
+    private const int MaxUpdatedRows = 400;
+
     private readonly Dictionary<(Layout, Operation, bool TakesArrays), string> _statements = [];
     private readonly List<ReadOnlyMemory<byte>> _texts = [];
     private readonly List<(FoldedChanges Table, NpgsqlBatchCommand Command, int Rows)> _deletes = [];
@@ -44,7 +47,7 @@ internal sealed class NetStatements(PostgresDialect dialect)
             {
                 AddDeletes(table, table.Net.PassingDeletes, pending);
                 AddDeletes(table, table.Net.Deletes, pending);
-                AddUpdates(table, pending);
+                AddUpdates(table, pending, cancellation);
                 if (table.Net.Inserts.Count < NewRows.MinRows)
                     Add(Operation.Insert, table.Table.Whole, TextsOfInserts(table), pending);
                 if (table.Net.Deletes.Count + table.Net.Updates.Count >= MinEarlyRows)
@@ -112,13 +115,22 @@ internal sealed class NetStatements(PostgresDialect dialect)
             isCounted ? (command, rows) => _deletes.Add((table, command, rows)) : null);
     }
 
-    private void AddUpdates(FoldedChanges table, PendingStatements pending)
+    private void AddUpdates(FoldedChanges table, PendingStatements pending, CancellationToken cancellation)
     {
         var whole = table.Table.Whole;
+
+        // An update locks and opens every partition, and an upsert only those of its rows.
+        var operation = whole.Table.IsPartitioned ? Operation.Upsert : Operation.Update;
         Dictionary<Layout, List<ReadOnlyMemory<byte>>>? partial = null;
         _texts.Clear();
         foreach (var row in table.Net.Updates)
         {
+            if (_texts.Count == MaxUpdatedRows * whole.Columns.Length)
+            {
+                Add(operation, whole, _texts, pending, Watch);
+                _texts.Clear();
+                pending.SendIfIdle(cancellation);
+            }
             var start = _texts.Count;
             if (table.Table.AddTexts(row, _texts) is var layout && layout == whole)
                 continue;
@@ -127,8 +139,7 @@ internal sealed class NetStatements(PostgresDialect dialect)
             _texts.RemoveRange(start, _texts.Count - start);
         }
 
-        // An update locks and opens every partition, and an upsert only those of its rows.
-        Add(whole.Table.IsPartitioned ? Operation.Upsert : Operation.Update, whole, _texts, pending, Watch);
+        Add(operation, whole, _texts, pending, Watch);
         foreach (var (layout, texts) in partial ?? [])
             Add(Operation.Update, layout, texts, pending, Watch);
 

@@ -85,7 +85,7 @@ internal sealed class Follower(TargetCursor cursor)
                 cursor.Progress.Await("the journal");
                 var entries = await journal.NextAsync();
                 var applying = ApplyAsync(entries, reader.SeenEnd, cancellation);
-                await journal.DuringAsync(applying);
+                await journal.DuringAsync(applying, isBacklog: _deferredAt is not null);
                 isEnded = await applying || (!_isWithinTransaction && EndsAt(cursor.Position))
                     || (entries.Count == 0 && !_isWithinTransaction && await LookAroundAsync(cancellation));
             }

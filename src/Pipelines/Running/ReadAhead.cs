@@ -8,14 +8,16 @@ namespace Millrace.Pipelines.Running;
 /// </summary>
 internal sealed class ReadAhead : IAsyncDisposable
 {
-    /// <summary>Further reads wait once this much is gathered, so a backlog takes no more memory than one read.
-    /// </summary>
+    /// <summary>Further reads wait once this much is gathered, which bounds a large transaction's memory.</summary>
     private const int MaxGatheredBytes = 256 << 10;
 
     private const int EntryBytes = 400;
 
     /// <summary>What each further session of the target gets.</summary>
     private const int SessionBytes = 2 << 20;
+
+    /// <summary>The server idles during each batch's round trips, so a backlog's batches are large.</summary>
+    private const int BacklogBytes = 6 << 20;
 
     private readonly IJournalReader _reader;
     private readonly CancellationTokenSource _ended;
@@ -41,9 +43,11 @@ internal sealed class ReadAhead : IAsyncDisposable
     }
 
     /// <summary>Reads until some work has ended. An error of a read is left to <see cref="NextAsync"/>.</summary>
-    public async Task DuringAsync(Task work)
+    /// <param name="isBacklog">Whether several reads of whole transactions share a commit.</param>
+    public async Task DuringAsync(Task work, bool isBacklog)
     {
-        for (var bytes = 0L; bytes < _maxBytes && !work.IsCompleted;)
+        var maxBytes = isBacklog ? BacklogBytes : _maxBytes;
+        for (var bytes = 0L; bytes < maxBytes && !work.IsCompleted;)
         {
             await Task.WhenAny(work, Reading);
             if (!Reading.IsCompletedSuccessfully)
