@@ -86,7 +86,7 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
         _tables = new TableCatalog(_sql, _filter, _reads.Schemas, _start.Defaults, known, context.Log)
         {
             Unchosen = NoteUnchosenAsync,
-            WasInherited = table => context.Output.Publication!.Coverage!.Inherited.ContainsKey(table),
+            Stored = () => context.Output.Publication!.Coverage!,
         };
         _newTables = new NewTables(_sql, _config, _filter, context.Output, context.Progress, context.Log)
         {

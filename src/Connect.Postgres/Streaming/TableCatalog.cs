@@ -1,5 +1,6 @@
 using Millrace.Base;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Rows;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
@@ -29,8 +30,8 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
     /// <summary>Called for each table that is not captured, before its changes are skipped.</summary>
     public required Func<uint, CancellationToken, Task> Unchosen { get; init; }
 
-    /// <summary>Whether a table was chosen through a parent from which it has been dropped or detached since.</summary>
-    public required Predicate<uint> WasInherited { get; init; }
+    /// <summary>Returns the stored coverage, which knows the tables that have been dropped or detached.</summary>
+    public required Func<Coverage> Stored { get; init; }
 
     /// <summary>The transaction that the stream began last.</summary>
     public uint? Transaction { get; set; }
@@ -101,8 +102,7 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
         var catalog = new Catalog(connection);
         var found = await catalog.TablesAsync([relation.Id], cancellation);
         var table = history.Complete(
-            found.Count > 0 ? await defaults.DatedAsync(found[0], cancellation) : null, relation,
-            WasInherited(relation.Id));
+            found.Count > 0 ? await defaults.DatedAsync(found[0], cancellation) : null, relation, Stored());
         _last = table = table with
         {
             Partitions = [.. table.Partitions.Select(p => _relations.TryGetValue(p.Oid, out var r) ? p.As(r) : p)],
@@ -140,6 +140,6 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
         var found = await new Catalog(connection).NamesAsync([relation.Id], cancellation);
         return found is [({ Lineage.Count: > 0 } or { Keeper: not null }) and var table]
             ? filter.Includes(table.NamedAs(relation))
-            : isListed || WasInherited(relation.Id);
+            : isListed || Stored().Inherited.ContainsKey(relation.Id);
     }
 }

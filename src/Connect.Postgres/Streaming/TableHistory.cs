@@ -42,17 +42,21 @@ internal sealed class TableHistory
     /// <summary>Returns the table with its name from the stream and its last known parents.</summary>
     /// <param name="found">The catalog's description; null if the table was dropped.</param>
     /// <param name="relation">The stream's description.</param>
-    /// <param name="wasInherited">Whether the table was chosen through a parent.</param>
-    public TableDescription Complete(TableDescription? found, Relation relation, bool wasInherited)
+    /// <param name="stored">Has the parents and hidden columns of tables that were dropped or detached.</param>
+    public TableDescription Complete(TableDescription? found, Relation relation, Coverage stored)
     {
-        var mayHaveLostParents = found is null || (wasInherited && found.Parents.Count == 0);
-        var known = _shapes.GetValueOrDefault(relation.Id)?.Table ?? (mayHaveLostParents ? Sibling(relation) : null);
+        var hasLeft = found is null || (found.Parents.Count == 0 && stored.Inherited.ContainsKey(relation.Id));
+        var parents = hasLeft ? stored.Parents?.GetValueOrDefault(relation.Id) : null;
+        var known = _shapes.GetValueOrDefault(relation.Id)?.Table ?? (hasLeft ? Sibling(relation, parents) : null);
+        parents ??= known?.Parents ?? [];
         if (found is null)
-            return Dropped(relation, known);
+            return Dropped(relation, known, parents);
         var table = found.NamedAs(relation) with { Aliases = [found.FullName] };
-        return found.Parents.Count > 0 || known is not { Parents.Count: > 0 } ? table : table with
+        return found.Parents.Count > 0 || parents.Count == 0 ? table : table with
         {
-            Parents = known.Parents,
+            Parents = parents,
+            HiddenAs = stored.Hidden?.Where(place => place.Tables.Contains(relation.Id))
+                .ToLookup(place => place.Number, place => place.Name),
             Columns = [.. found.Columns.Select(c => c with { Catalog = c.Catalog with { IsInParent = true } })],
         };
     }
@@ -152,7 +156,10 @@ internal sealed class TableHistory
     /// Finds a partition with the same columns. A table that was dropped or detached before the start may have been a
     /// partition, and applying a sibling's rules keeps hidden columns hidden.
     /// </summary>
-    private TableDescription? Sibling(Relation relation) => _shapes.Values.Select(shape => shape.Table)
+    /// <param name="relation">The stream's description.</param>
+    /// <param name="parents">The table's former parents; null if they are not stored.</param>
+    private TableDescription? Sibling(Relation relation, IReadOnlyList<string>? parents) => _shapes.Values
+        .Select(shape => shape.Table).Where(t => parents is null || t.Parents.Intersect(parents).Any())
         .FirstOrDefault(t => t.Parents.Count > 0 && t.Columns.Where(c => c.Generated is null).Select(c => c.Name)
             .ToHashSet().SetEquals(relation.Columns.Select(c => c.Name)));
 
@@ -160,11 +167,11 @@ internal sealed class TableHistory
     /// Describes a dropped table. Under REPLICA IDENTITY FULL the Relation message marks all columns, so it does not
     /// identify the key.
     /// </summary>
-    private TableDescription Dropped(Relation relation, TableDescription? known)
+    private TableDescription Dropped(Relation relation, TableDescription? known, IReadOnlyList<string> parents)
     {
         var table = new TableDescription(relation.Id, relation.Schema, relation.Name, 'r', 'd').As(relation) with
         {
-            Parents = known?.Parents ?? [],
+            Parents = parents,
             Partitions = known?.Partitions ?? [],
         };
         if (known is not null)

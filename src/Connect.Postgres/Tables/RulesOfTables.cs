@@ -13,7 +13,8 @@ internal static class RulesOfTables
 {
     public static RuleColumn NamesOf(this TableDescription table, ColumnDefinition column) => new(
         (column.Catalog.IsInParent ? table.RuleNames : [table.FullName]).Select(name => $"{name}.{column.Name}"),
-        table.Partitions.Select(p => p.FullName).Concat(table.Aliases).Select(name => $"{name}.{column.Name}"));
+        table.Partitions.Select(p => p.FullName).Concat(table.Aliases).Select(name => $"{name}.{column.Name}")
+            .Concat(table.HiddenAs?[column.Id] ?? []));
 
     public static bool Selects(this ColumnRule rule, TableDescription table, ColumnDefinition column) =>
         rule.Selects(table.NamesOf(column));

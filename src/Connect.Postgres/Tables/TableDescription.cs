@@ -65,6 +65,9 @@ internal sealed record TableDescription(uint Oid, TableDefinition Definition, ch
     /// <summary>Other names of the same table, under which a rule that hides a column holds too.</summary>
     public IReadOnlyList<string> Aliases { get; init; } = [];
 
+    /// <summary>By attnum, the full names under which rules hid its columns before it left its parents.</summary>
+    public ILookup<int, string>? HiddenAs { get; init; }
+
     public bool IsUnlogged { get; init; }
 
     /// <summary>The extension or provider that the table belongs to; null for a user's table.</summary>

@@ -32,6 +32,11 @@ internal sealed class CoverageUpdate(NpgsqlConnection sql, ConnectorConfig confi
             .Except(coverage.Tables).Except(coverage.Partitions.Keys);
         var inherited = covered.Where(t => !filter.IsListed(t.Schema, t.Name)).ToDictionary(t => t.Oid, _ => 0UL);
         var left = before?.Coverage!.Inherited.Where(table => !inherited.ContainsKey(table.Key)).ToList() ?? [];
+
+        // A dropped partition needs its parents' rules even if the lists have chosen it by its own name.
+        if (before?.Coverage is { Parents: { } parents } last && last.Lists == filter.Lists)
+            left.AddRange(parents.Keys.Except(last.Inherited.Keys).Except(all.Select(t => t.Oid))
+                .Select(oid => KeyValuePair.Create(oid, 0UL)));
         if (left.Count > 0
             && await ReplicationSlot.ReadAsync(sql, config[PostgresProperties.SlotName], cancellation) is { } slot)
         {
@@ -42,7 +47,21 @@ internal sealed class CoverageUpdate(NpgsqlConnection sql, ConnectorConfig confi
         {
             IsRecreated = before is not null && (before.IsRecreated || before.Oid != now.Oid),
             Unchosen = [.. unchosen.Order()],
-            Coverage = coverage with { Lists = filter.Lists, Inherited = inherited },
+            Coverage = WithLeft(coverage with { Lists = filter.Lists, Inherited = inherited }, before?.Coverage),
+        };
+    }
+
+    /// <summary>Keeps the rules of dropped and detached tables while the stream may have their changes.</summary>
+    private static Coverage WithLeft(Coverage now, Coverage? before)
+    {
+        if (now.Hidden is null || now.Parents is null || before is not { Hidden: { } hidden, Parents: { } parents })
+            return now;
+        var left = now.Inherited.Keys.Except(now.Tables).ToHashSet();
+        var places = hidden.Select(place => place with { Tables = [.. place.Tables.Where(left.Contains)] });
+        return now with
+        {
+            Hidden = [.. now.Hidden, .. places.Where(place => place.Tables.Count > 0)],
+            Parents = now.Parents.Concat(parents.Where(table => left.Contains(table.Key))).ToDictionary(),
         };
     }
 
@@ -54,7 +73,12 @@ internal sealed class CoverageUpdate(NpgsqlConnection sql, ConnectorConfig confi
             return coverage;
         var tables = await new Catalog(sql).TablesAsync(
             [.. coverage.Tables.Union(coverage.Partitions.Keys)], cancellation);
-        Faults.AddRange(columns.Find(before?.Coverage?.Hidden ?? [], tables.IntersectBy(coverage.Tables, t => t.Oid)));
-        return coverage with { Hidden = columns.PlacesIn(tables) };
+        var withTopics = tables.IntersectBy(coverage.Tables, t => t.Oid).OrderBy(t => t.Oid).ToList();
+        Faults.AddRange(columns.Find(before?.Coverage?.Hidden ?? [], withTopics));
+        return coverage with
+        {
+            Hidden = columns.PlacesIn(tables),
+            Parents = withTopics.Where(t => t.Parents.Count > 0).ToDictionary(t => t.Oid, t => t.Parents),
+        };
     }
 }

@@ -147,6 +147,40 @@ public sealed class WrongTopicTests(Servers servers)
     }
 
     [Fact]
+    public async Task PartitionsThatLeaveDuringAStopKeepTheRulesOfTheirOwnRoot()
+    {
+        var scene = await CaptureScene.CreateAsync(servers, "wrong_roots", """
+            CREATE TABLE parts (id int PRIMARY KEY, secret text) PARTITION BY RANGE (id);
+            CREATE TABLE low PARTITION OF parts FOR VALUES FROM (0) TO (10);
+            CREATE TABLE gone PARTITION OF parts FOR VALUES FROM (10) TO (20);
+            CREATE TABLE high PARTITION OF parts DEFAULT;
+            CREATE TABLE notes (id int PRIMARY KEY, note text) PARTITION BY RANGE (id);
+            CREATE TABLE twin (LIKE notes INCLUDING ALL) PARTITION BY RANGE (id);
+            CREATE TABLE shown PARTITION OF notes DEFAULT; CREATE TABLE stays PARTITION OF twin DEFAULT
+            """, "table.include.list=public.(parts|gone|notes|twin) publication.autocreate.mode=all_tables "
+            + "column.exclude.list=public.(parts.secret|twin.note)");
+        await using (var first = scene.Start())
+            await scene.EventsAsync(first);
+
+        await scene.SqlAsync(
+            "INSERT INTO parts VALUES (1, 'private'), (11, 'private'); INSERT INTO notes VALUES (1, 'readable')");
+        await scene.SqlAsync("ALTER TABLE parts RENAME secret TO known; INSERT INTO parts VALUES (21, 'private')");
+        await scene.SqlAsync("""
+            ALTER TABLE parts DETACH PARTITION low; ALTER TABLE parts DETACH PARTITION high; DROP TABLE gone;
+            ALTER TABLE parts ADD n int; ALTER TABLE notes DETACH PARTITION shown
+            """);
+        await using var second = scene.Start();
+
+        Assert.Equal("gone:c11 high:c21 low:c1 shown:c1", await scene.EventsAsync(second));
+        foreach (var table in (string[])["low", "gone", "high"])
+            Assert.DoesNotContain("private", EventOf(table), StringComparison.Ordinal);
+        Assert.Contains("readable", EventOf("shown"), StringComparison.Ordinal);
+
+        string? EventOf(string name) =>
+            Assert.Single(TopicReader.Read(servers.Bootstrap, [$"wrong_roots.public.{name}"])).Value;
+    }
+
+    [Fact]
     public async Task ChangesThatPostgres14SendsForADetachedPartitionAreReportedAndEndWithARestart()
     {
         await using var old = new Servers { Binaries = TestServers.Require("postgresql14", "bin") };
