@@ -83,13 +83,20 @@ internal sealed class TableHistory
             CheckHidden(before, now);
     }
 
-    /// <summary>Reports that the stream has a detached partition's changes under its former root's name.</summary>
+    /// <summary>Reports a detached partition's changes under its root's name. They may predate the detach.</summary>
     public void ReportDetached(string root, string partition)
     {
         const string Code = "detached_partition_sent";
-        var problem = $"PostgreSQL 14 sends the changes of the detached partition {partition} as those of {root}";
+        var problem = $"PostgreSQL 14 may have sent changes of the detached partition {partition} as those of {root}";
         _findings.Add(Finding.Wrong(Code, root, problem, "restart the connector, which ends that"), _log);
-        _findings.Remember(new TopicFault(Code, problem, [root]) { Repair = FaultRepair.Sweep }, _log);
+
+        // No snapshot deletes keys from the topic of a root that has lost a partition.
+        _findings.Remember(new TopicFault(Code, problem, [root])
+        {
+            Repair = FaultRepair.Emptying,
+            Advice = $"accept this finding if {partition} was not written after it was detached. Otherwise empty "
+                + "the topic",
+        }, _log);
     }
 
     /// <summary>A migration announces the new key to the topic's readers.</summary>

@@ -200,11 +200,23 @@ public sealed class WrongTopicTests(Servers servers)
             await UntilWrongAsync(first, Sent, Left);
         }
 
-        await using var second = scene.Start();
-        Assert.Equal("parts:c1 parts:c11 parts:c2", await scene.EventsAsync(second, "INSERT INTO low VALUES (3)"));
-        await UntilWrongAsync(second, Sent, Left);
-        Assert.All(second.Status.Findings.Where(it => it.IsWrong),
-            finding => Assert.Contains("millrace cdc snapshot", finding.Cure, StringComparison.Ordinal));
+        await using (var second = scene.Start())
+        {
+            Assert.Equal("parts:c1 parts:c11 parts:c2", await scene.EventsAsync(second, "INSERT INTO low VALUES (3)"));
+            await UntilWrongAsync(second, Sent, Left);
+            Assert.All(second.Status.Findings.Where(it => it.IsWrong), finding => Assert.Contains(
+                "empty the topic; then run 'millrace cdc snapshot", finding.Cure, StringComparison.Ordinal));
+        }
+
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = old.Bootstrap }).Build();
+        await admin.DeleteTopicsAsync(["wrong_detached.public.parts"]);
+        await using var third = scene.Start();
+        await third.StreamingAsync();
+        await UntilWrongAsync(third, Sent, Left);
+        Assert.Null(await third.AskAsync("execute-snapshot", "public.parts"));
+        await UntilWrongAsync(third);
+        Assert.Equal(await scene.ScalarAsync("SELECT string_agg('parts:r' || id, ' ') FROM parts"),
+            await scene.EventsAsync(third));
     }
 
     private static Task UntilWrongAsync(ConnectorUnderTest connector, params string[] names) => connector.UntilAsync(
