@@ -50,6 +50,9 @@ internal sealed class KeySample
         return row.HasKey ? Presence.Absent : Presence.Unknown;
     }
 
+    /// <summary>Whether the sample would have the row if that had been added.</summary>
+    public bool Covers(in RowArrival row) => row.Key <= _limit;
+
     public void Add(in RowArrival row)
     {
         if (row.Key > _limit || _table.TryGet(KeyOf(row.Key), out _))

@@ -57,9 +57,13 @@ internal sealed class StreamHistory
 
         // A table without a key can have equal rows within one snapshot.
         var wasRead = read == Presence.Present && (row.HasKey || row.Kind == ArrivalKind.IncrementalRead);
-        var wasInserted = inserted == Presence.Present || (beganWithInsert && inserted == Presence.Unknown);
+
+        // A history that begins late may begin within the first read, but only an incremental one has insertions.
+        var mayBeInserted = _lacksEarlierRecords ? row.Kind != ArrivalKind.IncrementalRead
+            : inserted == Presence.Unknown && (row.HasKey || !_inserted.Covers(row));
+        var wasInserted = inserted == Presence.Present || (beganWithInsert && mayBeInserted);
         var isNew = inserted == Presence.Absent && read == Presence.Absent;
-        return wasRead || wasInserted || (followsSnapshot && !isNew) || _lacksEarlierRecords;
+        return wasRead || wasInserted || (followsSnapshot && !isNew);
     }
 
     /// <summary>

@@ -103,11 +103,33 @@ public sealed class StreamHistoryTests : IDisposable
     }
 
     [Fact]
-    public void AViewThatHasRowsFromBeforeItsHistoryTakesEveryReadForARepeat()
+    public void AViewThatHasRowsFromBeforeItsHistoryTakesANewSnapshotForARepeat()
     {
         _history.Begin(continues: true);
         Assert.False(IsRepeated(Insert, 1));
-        Assert.True(IsRepeated(Incremental, 2));
+        Assert.True(IsRepeated(Read, 2));
+        Assert.True(IsRepeated(Incremental, 1));
+    }
+
+    [Theory]
+    [InlineData(Read)]
+    [InlineData(Insert)]
+    public void AFirstSnapshotThatContinuesAfterAnUpgradeRepeatsNothing(string first)
+    {
+        _history.Begin(continues: true);
+        Assert.Equal(0, Repeats(first, 0, Many));
+        Assert.Equal(0, Repeats(Incremental, Many, Many));
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("")]
+    public void ABackfillOfOtherRowsThanTheInsertedOnesRepeatsNothing(string? key)
+    {
+        Assert.False(IsRepeated(Insert, 9, key: key));
+        Assert.False(IsRepeated(Incremental, 1, key: key));
+        Assert.False(IsRepeated(Read, 2, key: key));
+        Assert.True(IsRepeated(Last, 9, key: key));
     }
 
     [Fact]
@@ -116,7 +138,8 @@ public sealed class StreamHistoryTests : IDisposable
         _history.Begin(continues: false);
         Restart();
         _history.Begin(continues: true);
-        Assert.False(IsRepeated(Incremental, 1));
+        Assert.False(IsRepeated(Insert, 2));
+        Assert.False(IsRepeated(Read, 1));
     }
 
     public void Dispose() => _store.Dispose();
