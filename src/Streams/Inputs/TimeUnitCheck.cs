@@ -30,8 +30,13 @@ internal sealed class TimeUnitCheck(Relation relation)
     private readonly int[] _doubts = new int[relation.Columns.Count];
 
     /// <summary>The first column whose unit is in doubt; null if there is none.</summary>
-    public Column? Suspect => Array.FindIndex(_doubts, doubt => doubt > 0) is >= 0 and var index
-        ? relation.Columns[index] : null;
+    public Column? Suspect => Suspects.FirstOrDefault();
+
+    /// <summary>The same without the columns of type time, whose small values may be durations.</summary>
+    public Column? SuspectTimestamp => Suspects.FirstOrDefault(column => column.Type.IsTimestamp);
+
+    private IEnumerable<Column> Suspects =>
+        _timeColumns.Where(index => _doubts[index] > 0).Select(index => relation.Columns[index]);
 
     /// <summary>Returns the scores that are not zero, by column.</summary>
     public Dictionary<string, int> Save() => _timeColumns.Where(index => _doubts[index] != 0)

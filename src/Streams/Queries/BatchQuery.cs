@@ -68,7 +68,7 @@ internal sealed class BatchQuery(QueryPlan plan, SqlHost host, OpenReader open, 
             dataflow.Flush();
         if (plan.Inputs.Any(input => input.Columns.Any(it => it.AddedIn > 0)) && context.StaleRows.Warning is { } stale)
             log.Warn(stale);
-        foreach (var finding in ObjectFindings.OfRecords(feed))
+        foreach (var finding in ObjectFindings.OfRecords(feed, onlyWarns: true))
             log.Warn(finding.Problem);
         foreach (var batch in Drain(result))
             yield return batch;

@@ -35,7 +35,7 @@ internal static class ObjectFindings
                 "see why the connector has not written them. If it filters events on purpose, declare the tables "
                 + "with transaction_topic = ''"));
         if (feed is not null)
-            found.AddRange(OfRecords(feed));
+            found.AddRange(OfRecords(feed, onlyWarns: false));
 
         // The count is negative after the retraction of rows that an earlier release has not counted.
         if (jsonTexts != 0 && !view.Plan!.Meaning.Codes.ContainsValue(SqlFinding.TypeDiffers))
@@ -47,7 +47,8 @@ internal static class ObjectFindings
     }
 
     /// <summary>What the records that a view or a statement has read show about its result.</summary>
-    public static IEnumerable<SqlFinding> OfRecords(Feed feed)
+    /// <param name="onlyWarns">Whether to include a doubt that is too weak to make a view unhealthy.</param>
+    public static IEnumerable<SqlFinding> OfRecords(Feed feed, bool onlyWarns)
     {
         if (feed.RepeatedRows.Count > 0)
             yield return new SqlFinding(SqlFinding.RowsRepeated,
@@ -55,8 +56,10 @@ internal static class ObjectFindings
                 + "count twice",
                 $"declare the topic with CREATE TABLE, and read that table with {Replace} or in a new view. If "
                 + "repeated rows do not matter, accept this finding");
-        if (feed.Inputs.FirstOrDefault(it => it.Units.Suspect is not null) is { Units.Suspect: { } column } input)
-            yield return OfTimeUnit(input.Relation, column);
+        if (feed.Inputs.FirstOrDefault(it => SuspectOf(it) is not null) is { } input)
+            yield return OfTimeUnit(input.Relation, SuspectOf(input)!);
+
+        Column? SuspectOf(Input read) => onlyWarns ? read.Units.Suspect : read.Units.SuspectTimestamp;
     }
 
     /// <summary>All findings of a materialized view or a continuous INSERT.</summary>
@@ -126,7 +129,7 @@ internal static class ObjectFindings
             : "as bigint if it has seconds, and convert it, as to_timestamp does";
         return new(SqlFinding.TimeUnitSuspect,
             $"the numbers in column \"{column.Name}\" of \"{input.Name}\" have no schema and fall into {range}, so "
-            + "they are probably read in the wrong unit",
+            + "they may be read in the wrong unit",
             $"drop the view, declare the column {declaration}, and create the view again. If the values are right, "
             + "accept this finding");
     }

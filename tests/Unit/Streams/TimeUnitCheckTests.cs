@@ -31,6 +31,19 @@ public sealed class TimeUnitCheckTests
     public void OnlyANumberThatFitsALargerUnitIsSuspect(string format, string type, string value, bool isSuspect) =>
         Assert.Equal(isSuspect, IsSuspect(format, type, [value]));
 
+    [Theory]
+    [InlineData("time", "30000000", false)]
+    [InlineData("timestamp", Millis, true)]
+    public void OnlyATimestampMakesAViewUnhealthy(string type, string value, bool isWrong)
+    {
+        var decoder = DecoderOf(Events, type);
+        var check = new TimeUnitCheck(decoder.Relation);
+        var held = Decode(decoder, value);
+        check.Add(held.Row, held.CountedTimes);
+        Assert.NotNull(check.Suspect);
+        Assert.Equal(isWrong, check.SuspectTimestamp is not null);
+    }
+
     [Fact]
     public void ARareDateInJanuary1970IsNotSuspect()
     {
