@@ -69,6 +69,7 @@ internal sealed class CachedPlan(
         if (statuses == _quiet.Statuses && time.GetElapsedTime(_quiet.At) < QuietTime)
             return true;
         if (query.Plan.Meaning.Differences.Count > 0 || session.Health.ImportWarningOf(query.Plan) is not null
+            || ViewPositions.MixesSources(Inputs)
             || Inputs.Any(input => planned.IsInDoubt(input) || session.Health.IsInDoubt(input, catalog)
                 || session.Health.HasFindingWithoutWarning(input, catalog)))
             return false;

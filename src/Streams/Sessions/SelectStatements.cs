@@ -93,6 +93,9 @@ internal sealed class SelectStatements(SessionContext session, Catalog catalog, 
     private async Task WarnAsync(QueryPlan plan, Func<Relation, bool> isStored, CancellationToken cancellation)
     {
         await session.Health.WarnOfInputsAsync(plan, catalog, cancellation, isStored: isStored);
+        if (ViewPositions.MixesSources(plan.Inputs))
+            session.Notice("the result can mix different moments, because it reads several sources. The tables of one "
+                + "source have one moment");
         foreach (var input in plan.Inputs.Where(it => snapshot.IsInDoubt(it) && !session.Health.IsInDoubt(it, catalog)))
             session.Notice($"the rows of \"{input.Name}\" were out of date or wrong at the moment that is read");
     }

@@ -45,6 +45,10 @@ internal sealed class ViewPositions(SessionContext session, Catalog catalog)
             await WarnIfBehindAsync(before.Values, cancellation);
     }
 
+    /// <summary>Whether the inputs are of several sources, which have no common position.</summary>
+    public static bool MixesSources(IEnumerable<Relation> inputs) =>
+        inputs.Select(input => input.Source).OfType<string>().Distinct().Skip(1).Any();
+
     private static bool IsOverTopics(Relation view) => view is { Plan: not null, Source: null, IsExternal: false };
 
     /// <summary>Returns whether it has warned.</summary>

@@ -49,6 +49,7 @@ public sealed partial class WrongResultTests(Servers servers)
         await APausedViewKeepsItsFindingAndDelaysItsSinkAsync();
         await AValueThatDoesNotFitAsync();
         await WhatIsNotExactIsNamedAsync();
+        await AStatementOverTwoSourcesWarnsAsync();
         await sql.RunAsync("DROP SOURCE shop CASCADE");
     }
 
@@ -218,6 +219,25 @@ public sealed partial class WrongResultTests(Servers servers)
         await _sql.RunAsync("CREATE OR REPLACE MATERIALIZED VIEW cast_to WITH (accept = 'domain_unchecked') AS "
             + "SELECT id, (v - 1)::positive AS v FROM t WHERE v > 1");
         await AwaitUnhealthyAsync();
+    }
+
+    private async Task AStatementOverTwoSourcesWarnsAsync()
+    {
+        const string Database = "wrong_second";
+        await using var second =
+            await CreateAsync(Database, "CREATE TABLE far (id int PRIMARY KEY); INSERT INTO far VALUES (1)");
+        var url = $"postgresql://{Database}@127.0.0.1:{servers.Postgres.Port}/{Database}";
+        await _sql.RunAsync($"CREATE SOURCE {Database} FROM '{url}' FOR ALL TABLES; FLUSH");
+
+        // A repeated statement has a cached plan.
+        for (var run = 0; run < 3; run++)
+        {
+            Assert.Equal(["1"], await _sql.RunAsync("SELECT id FROM t JOIN far USING (id)"));
+            Assert.Contains("several sources", _sql.Notices, Ordinal);
+        }
+        await _sql.RunAsync("SELECT id FROM t JOIN odd USING (id)");
+        Assert.DoesNotContain("several sources", _sql.Notices, Ordinal);
+        await _sql.RunAsync($"DROP SOURCE {Database} CASCADE");
     }
 
     private async Task<SqlOverPort> CreateAsync(string database, string script)
