@@ -23,8 +23,7 @@ internal sealed class LaterDefinitions(Database database, SchemaEditor editor, T
                 throw editor.Refused(table.FullName, $"the target cannot have a cascading foreign key of table "
                     + $"{table.FullName}, and the source does not log the rows that it changes",
                     "copy the table that it refers to as well. To accept such rows,", "--ignore-cascades");
-            var leftOut = wanted.Untranslated.FindAll(
-                item => $"{item}.".Contains($" of {table.FullName}.", StringComparison.Ordinal));
+            var leftOut = wanted.Gaps.FindAll(gap => gap.Table == table.FullName);
             if (leftOut.Count > 0)
                 context.Found(new Finding("definition_left_out", "these have no counterpart in "
                     + $"{database.Dialect.Product}, and are left out: {string.Join(", ", leftOut)}",

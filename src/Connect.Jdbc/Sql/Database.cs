@@ -247,7 +247,8 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
         var found = new List<Reaction>();
         foreach (var query in ReactionQueries(name))
             found.AddRange((await QueryAsync(query, cancellation))
-                .Select(row => new Reaction($"{row[0]} {row[1]} of {row[2]}", row[3] is "t" or "1")));
+                .Select(row => new Reaction($"{row[0]} {row[1]} of {row[2]}",
+                    IsForeignKey: row[0] == "foreign key", SeesEachRow: row[3] is "t" or "1")));
         return found;
     }
 

@@ -7,10 +7,7 @@ namespace Millrace.Connect.Jdbc.Sql;
 /// <param name="Name">Its kind, name and table, for messages.</param>
 /// <param name="SeesEachRow">Whether it also depends on the order within a statement: it is a trigger, or refers to
 /// its own table.</param>
-internal sealed record Reaction(string Name, bool SeesEachRow)
-{
-    public bool IsForeignKey => Name.StartsWith("foreign key", StringComparison.Ordinal);
-}
+internal sealed record Reaction(string Name, bool IsForeignKey, bool SeesEachRow);
 
 /// <summary>What a session needs to write a target's table: its columns' writers, its keys and rights.</summary>
 internal sealed record Table(TableName Name, IReadOnlyList<Column> Columns)

@@ -286,7 +286,7 @@ public sealed partial class Connectors : IConnectors, IAsyncDisposable
             {
                 if (_host.Pipelines?.IsPipeline(config) == true)
                     throw new NotSupportedException("A pipeline's position is stored with its rows. To write them "
-                        + $"again, run 'millrace pipeline resync {connector}'");
+                        + $"again, run {Remedy.Resync(connector)}");
                 await plugin.AlterOffsetsAsync(config, _host.BootstrapServers, offsets, timeout);
                 _log(Notice.Audit($"the offsets of connector {connector.As("connector")} were changed"));
                 return connector;

@@ -9,6 +9,9 @@ internal sealed class RemoteLocation : SettingValues
     /// <summary>A shared access signature is a query itself, so it takes the rest of the URL as it is.</summary>
     private const string SasToken = "azblob.sas.token";
 
+    /// <summary>Separates the parts of a <see cref="Place"/>. Places are stored, so it must not change.</summary>
+    private const string PlaceSeparator = " at ";
+
     private const string Forms =
         "must be s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX, gs://BUCKET/PREFIX or file:///DIRECTORY";
 
@@ -33,7 +36,7 @@ internal sealed class RemoteLocation : SettingValues
     public string Place => Directory is not null ? $"file://{Directory}" : Url + string.Concat(
         from name in (string[])[S3Properties.StoreUrl, "azblob.account.name"]
         where _given.GetValueOrDefault(name, "").Length > 0
-        select $" at {NormalEndpoint(_given[name])}");
+        select PlaceSeparator + NormalEndpoint(_given[name]));
 
     public bool IsPlainHttp =>
         _given.GetValueOrDefault(S3Properties.StoreUrl, "").StartsWith("http:", StringComparison.OrdinalIgnoreCase);
@@ -62,7 +65,7 @@ internal sealed class RemoteLocation : SettingValues
     /// <summary>Another <see cref="Place"/> with this login; null unless it has the same kind and endpoint.</summary>
     public RemoteLocation? Beside(string place)
     {
-        var url = Directory is null ? place.Split(" at ")[0] : place;
+        var url = Directory is null ? place.Split(PlaceSeparator)[0] : place;
         if (url.Split("://")[0] != Url.Split("://")[0])
             return null;
         var query = from pair in _given

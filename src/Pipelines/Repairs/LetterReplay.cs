@@ -87,7 +87,7 @@ internal sealed class LetterReplay(IConnectors connectors, ConnectorConfig sink,
     {
         if (connectors.States.Any(it => it.Name == capture.Name && it.State == "FAILED"))
             throw new ConnectorException($"a replay copies the letters' tables, and {capture.Name} has failed",
-                $"first do what 'millrace pipeline status {sink.Name}' says");
+                "first do what " + Remedy.Status(sink.Name) + " says");
         if (RepairRequest.AllOf(capture.Given) is not [.., { IsOfRestore: true } restore])
             return;
         var states = new PipelineStates(connectors);
@@ -95,7 +95,7 @@ internal sealed class LetterReplay(IConnectors connectors, ConnectorConfig sink,
         if (readers.FirstOrDefault(name => states.ReportsOf(name).Run.RepairId < restore.Id) is { } waiting)
             throw new ConnectorException(
                 $"a replay copies the letters' tables, and pipeline {waiting} has not continued since the restore",
-                $"first resume it, or do what 'millrace pipeline status {waiting}' says");
+                "first resume it, or do what " + Remedy.Status(waiting) + " says");
     }
 
     private bool IsCopying(long request) => Reports is { Status.State: not PipelineStatus.Paused, Run: var run }

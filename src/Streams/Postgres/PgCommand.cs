@@ -61,7 +61,7 @@ public sealed record PgCommand(Statement Statement, int Offset)
         }
         catch (SqlException error)
         {
-            return !error.Message.StartsWith("unterminated", StringComparison.Ordinal);
+            return !error.IsUnterminated;
         }
     }
 

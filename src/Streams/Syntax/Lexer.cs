@@ -58,7 +58,7 @@ internal sealed class Lexer(string text)
     private static bool IsInName(char c) => char.IsLetterOrDigit(c) || c is '_' or '$';
 
     private static SqlException Unterminated(string what, Position at) =>
-        new(SqlState.SyntaxError, $"unterminated {what}", at);
+        new(SqlState.SyntaxError, $"unterminated {what}", at) { IsUnterminated = true };
 
     private static SqlException BadEscape(Position at) =>
         new(SqlState.SyntaxError, "an escape in the string is no character", at);

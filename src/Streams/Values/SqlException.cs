@@ -22,6 +22,9 @@ public sealed class SqlException(string state, string message, Position at = def
     /// <summary>What to do about it, such as the nearest name.</summary>
     public string? Hint { get; init; }
 
+    /// <summary>Whether the text ends within a string, a quoted name or a comment.</summary>
+    internal bool IsUnterminated { get; init; }
+
     /// <summary>The name that does not exist, if the hint suggests another.</summary>
     internal string? UnknownName { get; private init; }
 

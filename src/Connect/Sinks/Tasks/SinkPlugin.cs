@@ -137,7 +137,7 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
         // No topic shows which of a pipeline's letters have a later change.
         if (config.All.ContainsKey("pipeline.source"))
             throw new ConnectorException("a replay of a pipeline's dead letters could replace newer rows",
-                $"run 'millrace pipeline resync {config.Name}'");
+                "run " + Remedy.Resync(config.Name));
         var letters = config.DeadLetterTopic ?? throw new ConfigException(
             SinkProperties.DeadLetters, null, "is not set, so the connector has no dead letters");
         var context = ContextOf(config, bootstrapServers, 0, log);

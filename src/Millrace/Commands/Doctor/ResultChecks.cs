@@ -21,7 +21,7 @@ internal static class ResultChecks
             where $"{pipeline["is_healthy"]}" == "false" && !named.Contains($"pipeline {pipeline["name"]}")
             select new Finding("pipeline_unhealthy",
                 $"Pipeline {pipeline["name"]} is {pipeline["state"]} and unhealthy: {pipeline["problem"]}",
-                $"Run 'millrace pipeline status {pipeline["name"]}', and do what it says.")
+                "Run " + Remedy.Status($"{pipeline["name"]}") + ", and do what it says.")
             { Severity = Severity.Hint }; // Its results are late, but not wrong.
         var byOrigin = wrong.GroupBy(it => (NameOf(it["origin"]), $"{it["id"]}"));
         return [.. byOrigin.Select(reached => FindingOf([.. reached])), .. pipelines];

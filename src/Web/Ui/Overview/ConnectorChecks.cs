@@ -35,7 +35,10 @@ internal static class ConnectorChecks
     {
         if (connector.State is not ("FAILED" or "RESTARTING"))
             return null;
-        var why = (connector.Trace ?? "").Split(ConnectorException.FixSeparator, 2);
+
+        // A sink, a retry and a node of an earlier release report only the trace.
+        string[] why = connector is { State: "FAILED", Failure: { } failure } ? [failure.Problem, failure.Cure]
+            : (connector.Trace ?? "").Split(ConnectorException.FixSeparator, 2);
         return new Finding("connector_" + connector.State.ToLowerInvariant(),
             $"Connector {connector.Name} {(connector.State == "FAILED" ? "has failed" : "is retrying")}: {why[0]}",
             why.Length > 1 ? why[1] : "")
