@@ -153,6 +153,46 @@ public sealed class ComparisonTests(PipelineServers servers) : IClassFixture<Pip
     }
 
     [Fact]
+    public async Task ACopyOfMyIsamUnderWritesAndACascadeOverAnotherCaseEndEqual()
+    {
+        const string Rows = "SELECT count(*), sum(n), (SELECT count(*) FROM children) FROM loose";
+        await using var mysql = await PrivateMySql.StartWithBinlogAsync("mysql");
+        var source = await TestDatabase.CreateAsync(mysql, _name);
+        await source.RunAsync("CREATE TABLE loose (n int) ENGINE=MyISAM; INSERT INTO loose VALUES (0)",
+            "CREATE TABLE parents (name varchar(9) PRIMARY KEY); INSERT INTO parents VALUES ('A')",
+            "CREATE TABLE children (id int PRIMARY KEY, parent varchar(9), "
+            + "FOREIGN KEY (parent) REFERENCES parents (name) ON DELETE CASCADE)");
+        var target = await TestDatabase.CreateAsync(await servers.PostgresAsync(), _name);
+        await using var pipeline = new TestPipeline(await servers.MillraceAsync(), _name, source, target);
+        await pipeline.CreateAsync();
+        var copy = pipeline.UntilAsync(
+            text => Task.FromResult($"{JsonNode.Parse(text)!["state"]}" == "following"), () => "the copy");
+        for (var n = 1; n < 5000 && !copy.IsCompleted; n++)
+            await source.RunAsync($"INSERT INTO loose VALUES ({n})");
+        await copy;
+        await source.RunAsync("INSERT INTO children VALUES (1, 'a')");
+        await pipeline.UntilAsync(async _ => await target.LinesAsync("TABLE children") is [_], () => "the child");
+        await PaceAsync(pipeline, Often);
+
+        // Timing decides whether the copy has rows that the binlog repeats.
+        var expected = await source.LinesAsync(Rows);
+        if (!expected.SequenceEqual(await target.LinesAsync(Rows)))
+        {
+            var status = await pipeline.UntilAsync(
+                text => Task.FromResult(Wrong(JsonNode.Parse(text)!).Count > 0), () => "a wrong result");
+            await RunRemedyAsync(pipeline, Wrong(JsonNode.Parse(status)!)[0]);
+        }
+        await UntilWrongAsync(pipeline);
+        Assert.Equal(expected, await target.LinesAsync(Rows));
+
+        await source.RunAsync("DELETE FROM parents");
+        await UntilWrongAsync(pipeline, $"target_has_extra_rows:{_name}.children");
+        await RunRemedyAsync(pipeline, $"target_has_extra_rows:{_name}.children");
+        await UntilWrongAsync(pipeline);
+        Assert.Equal(await source.LinesAsync(Rows), await target.LinesAsync(Rows));
+    }
+
+    [Fact]
     public async Task ClickHouseIsComparedInSlicesAndAtOnceAfterATakeover()
     {
         await using var store = await StoreTarget.StartAsync(new ClickHouseTarget());

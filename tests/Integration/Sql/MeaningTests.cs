@@ -92,6 +92,18 @@ public sealed class MeaningTests(LocalizedPostgres localized) : IClassFixture<Lo
         Assert.Equal(await _postgres.RunAsync(query), await _sql.RunAsync(query));
     }
 
+    private async Task AMissingCollationIsWrongUntilTheViewOrdersByBytesAsync(string view)
+    {
+        const string ByBytes = """SELECT max(kana COLLATE "C") FROM people""";
+        await UntilAsync(isWrong: true);
+        await _sql.RunAsync($"CREATE OR REPLACE MATERIALIZED VIEW {view} AS {ByBytes}");
+        await UntilAsync(isWrong: false);
+        Assert.Equal(await _postgres.RunAsync(ByBytes), await _sql.RunAsync($"FLUSH; TABLE {view}"));
+
+        Task UntilAsync(bool isWrong) => Poll.Until(async () => isWrong == (await _sql.RunAsync("SHOW FINDINGS"))
+            .Exists(row => row.StartsWith($"view|{view}|collation_missing|f", Ordinal)), () => _server.Errors);
+    }
+
     private async Task DifferencesAreReportedAsync()
     {
         await _sql.RunAsync("CREATE TABLE notes (id int PRIMARY KEY)");
@@ -111,6 +123,7 @@ public sealed class MeaningTests(LocalizedPostgres localized) : IClassFixture<Lo
             await _sql.RunAsync($"TABLE w{number}");
             Assert.Contains(warning, _sql.Notices, Ordinal);
         }
+        await AMissingCollationIsWrongUntilTheViewOrdersByBytesAsync("w2");
         Assert.Contains("which collation", await _sql.FailsAsync("SELECT swedish < code FROM people"), Ordinal);
         Assert.Contains("order of a collation", await _sql.FailsAsync("EXPORT VIEW v1 AS FLINK SQL"), Ordinal);
         Assert.Contains(Zone, string.Concat(await _sql.RunAsync("EXPORT VIEW v0 AS FLINK SQL")), Ordinal);

@@ -76,6 +76,27 @@ public sealed class WrongTopicTests(Servers servers)
     }
 
     [Fact]
+    public async Task ATableThatWasSeenUnloggedIsReadAgainOnceItIsLogged()
+    {
+        var scene = await CaptureScene.CreateAsync(servers, "wrong_unlogged",
+            "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1); CREATE TABLE u (id int PRIMARY KEY)",
+            "publication.autocreate.mode=all_tables");
+        await using (var first = scene.Start())
+            await scene.EventsAsync(first);
+        await scene.SqlAsync("ALTER TABLE t SET UNLOGGED");
+        await using var second = scene.Start();
+        Assert.Equal("t:r1 u:c1", await scene.EventsAsync(second, "UPDATE t SET id = 2; INSERT INTO u VALUES (1)"));
+        await CaptureScene.ReportsAsync(second, "not_capturable", "public.t");
+
+        await scene.SqlAsync("ALTER TABLE t SET LOGGED");
+
+        await second.UntilAsync(
+            () => TopicReader.Read(servers.Bootstrap, ["wrong_unlogged.public.t"]).Any(it => it.Value is null));
+        await UntilWrongAsync(second);
+        await AssertEqualAsync(scene, "t");
+    }
+
+    [Fact]
     public async Task KeysOfAnEarlierFormAreReportedUntilTheTopicIsEmptied()
     {
         var scene = await CaptureScene.CreateAsync(servers, "wrong_key",

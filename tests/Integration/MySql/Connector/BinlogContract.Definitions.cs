@@ -151,6 +151,29 @@ public abstract partial class BinlogContract
     }
 
     [Fact]
+    public async Task ALabelWithAQuestionMarkIsReportedUntilItsColumnIsTextAndReadAgain()
+    {
+        await using var source =
+            await DatabaseAsync("CREATE TABLE t (id bigint PRIMARY KEY, v enum('why?', '😀')) CHARSET utf8mb4");
+        await using var rig = Connector(source);
+        await rig.StartAsync();
+        await source.SqlAsync("INSERT t VALUES (1, 2)");
+        await rig.RecordsAsync(rig.TopicOf("t"), 1);
+        await rig.UntilAsync(IsReported);
+        await rig.StopAsync();
+
+        await source.SqlAsync("ALTER TABLE t MODIFY v varchar(100)", "INSERT t VALUES (2, '😀')");
+        await rig.StartAsync();
+        await rig.RecordsAsync(rig.TopicOf("t"), 2);
+        await rig.UntilAsync(IsReported);
+        Assert.Null(await rig.AskAsync("execute-snapshot", "t"));
+        await rig.UntilAsync(() => !rig.Status.Findings.Any(it => it.IsWrong));
+        await rig.AssertFoldsToTableAsync("t");
+
+        bool IsReported() => rig.Status.Findings.Any(it => it is { Name: "enum_label", IsWrong: true });
+    }
+
+    [Fact]
     public async Task ATimeWithoutTheBinlogIsReportedUntilASnapshot()
     {
         _servers.Require();
