@@ -5,7 +5,8 @@ internal enum DocumentMode
 {
     None,
 
-    /// <summary>A pipeline with ExtractNewDocumentState, as 0.3.0 created it. The key's column is id.</summary>
+    /// <summary>Rows of ExtractNewDocumentState, in a pipeline that 0.3.0 created or in a plain sink that clears absent
+    /// fields. The key's column is id.</summary>
     Flattened,
 
     /// <summary>The rows of DocumentToRow. One column has the whole document, so a field needs no column.</summary>

@@ -70,7 +70,7 @@ internal static class JdbcProperties
     public static readonly ListSetting MigrationsSkip = new(Shared, "migrations.skip", "",
         "Migrations to leave out, each as TOPIC-PARTITION-OFFSET");
     public static readonly BoolSetting ClearAbsentFields = new(Shared, "documents.clear.absent.fields", false,
-        "In a pipeline from MongoDB that 0.3.0 created, writes NULL to the columns whose field a document lacks.");
+        "For rows of ExtractNewDocumentState, writes NULL to the columns whose field a document lacks.");
     public static readonly BoolSetting DialectSqlserverIdentityInsert = new(Shared, "dialect.sqlserver.identity.insert",
         false, "Writes the records' values into SQL Server's identity columns.");
     public static readonly StringSetting RedshiftIamRole = new(Shared, "aws.redshift.iam.role", "default",

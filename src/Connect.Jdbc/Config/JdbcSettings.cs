@@ -125,6 +125,7 @@ internal sealed class JdbcSettings
             DocumentMode.Whole,
         _ when _config.Given.GetValueOrDefault(PipelineSettings.FromProperty, "")
             .StartsWith("mongodb", StringComparison.Ordinal) => DocumentMode.Flattened,
+        _ when !IsPipeline && _config[JdbcProperties.ClearAbsentFields] => DocumentMode.Flattened,
         _ => DocumentMode.None,
     };
 
@@ -223,7 +224,7 @@ internal sealed class JdbcSettings
     {
         if (_config[JdbcProperties.ClearAbsentFields] && Documents == DocumentMode.None)
             report.Add(JdbcProperties.ClearAbsentFields, "true",
-                "applies only to a pipeline from MongoDB; remove it, or use the transform DocumentToRow");
+                "applies only to MongoDB's documents in PostgreSQL, MySQL or MariaDB; remove it");
         if (Mode != InsertMode.Insert && Keys == KeyMode.None)
             report.Add(JdbcProperties.InsertMode, _config[JdbcProperties.InsertMode],
                 $"needs a key: set {KeyModeProperty}=record_key");

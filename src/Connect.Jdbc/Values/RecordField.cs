@@ -1,7 +1,6 @@
 using System.Text;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Sinks;
-using Millrace.Connect.Transforms;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
@@ -44,9 +43,8 @@ internal sealed record RecordField(string Name, Schema Schema, Func<SinkRecord, 
                     r => Value.Of(r.Partition.Partition)),
                 new(names.ElementAtOrDefault(2) ?? "__connect_offset", Schema.Int64, r => Value.Of(r.Offset)),
             ],
-            KeyMode.RecordHeader => record.Headers.Reverse().DistinctBy(header => header.Name).Reverse()
-                .Where(header => header.Name != ExtractNewDocumentState.RemovesHeader)
-                .Select(header => new RecordField(header.Name, header.Schema,
+            KeyMode.RecordHeader => record.Headers.Reverse().DistinctBy(header => header.Name).Reverse().Select(
+                header => new RecordField(header.Name, header.Schema,
                     r => r.Headers.LastOrDefault(other => other.Name == header.Name)?.Value ?? default)),
             KeyMode.RecordValue => Members(record, r => r.Row ?? r.Before).Select(Exact),
             _ when record.Key.IsNull || record.Key.Struct is not null =>

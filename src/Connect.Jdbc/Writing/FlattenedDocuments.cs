@@ -19,6 +19,11 @@ internal sealed partial class FlattenedDocuments(JdbcSettings settings, Action<F
 
     private readonly bool _isOwnTransform = settings.FlattensDocuments;
     private readonly Dictionary<(string Name, TableName Table), long> _reportedAtMs = [];
+    private readonly RecentDocuments _recent = new();
+    private bool _isNamed;
+
+    private static string ClearAbsentFields => "list the columns that you fill yourself in the sink's "
+        + $"field.exclude.list, and set {JdbcProperties.ClearAbsentFields.Name}=true";
 
     private Remedy CopyAgain => settings.IsPipeline ? "run " + Remedy.Resync(settings.Connector)
         : "empty the table, and reset the connector's offsets";
@@ -30,14 +35,24 @@ internal sealed partial class FlattenedDocuments(JdbcSettings settings, Action<F
             ? $"replace the transform with {nameof(DocumentToRow)}, drop the table, and reset the connector's offsets"
             : $"fill a new table from a source without the transform, with {nameof(DocumentToRow)} in the sink";
 
+    /// <summary>Names the situation before any row is wrong.</summary>
+    public static Finding HintFor(Product product) => new("flattened_documents",
+        $"the rows come from {nameof(ExtractNewDocumentState)}, so a column keeps its value when its field is removed",
+        KeyMoves.Supports(product) ? ClearAbsentFields : "set fields to null instead of removing them")
+    {
+        Severity = Severity.Hint,
+    };
+
     /// <summary>A document that the source has flattened has its _id as a field, and as its key's only field id.
     /// </summary>
     public bool Has(SinkRecord record) => _isOwnTransform
         || (!settings.IsPipeline && record.Key.Struct?.Schema.Fields is [{ Name: Id }]
-            && record.Row?.Schema.IndexOf("_id") >= 0 && settings.Documents == DocumentMode.None);
+            && (record.Row is { } row ? row.Schema.IndexOf("_id") >= 0 : !_recent.IsEmpty)
+            && settings.Documents != DocumentMode.Whole);
 
     public void Check(SinkRecord record, Layout layout)
     {
+        var keepsRemovedField = _isOwnTransform ? MayKeepRemovedField(record, layout) : HasLostField(record, layout);
         if (record is not { Kind: ChangeKind.Upsert, Row: { } row, IsOfDeletedRow: false })
             return;
         var table = layout.Table.Name;
@@ -48,13 +63,11 @@ internal sealed partial class FlattenedDocuments(JdbcSettings settings, Action<F
                 TakeWholeDocuments ?? "rename that field with ReplaceField. Then " + CopyAgain);
         }
 
-        if (record.Headers.Any(header => header.Name == ExtractNewDocumentState.RemovesHeader)
-            && layout.Table.Columns.Any(column => MayKeepValue(column, record, layout)))
+        if (keepsRemovedField)
         {
+            var canClear = KeyMoves.Supports(settings.Url.Product) && !settings.ClearsAbsentFields;
             Report("removed_fields_kept", table, "a column may keep its value although its field was removed",
-                settings.Documents != DocumentMode.Flattened ? TakeWholeDocuments ?? CopyAgain
-                    : "list the columns that you fill yourself in the sink's field.exclude.list, and set "
-                        + $"{JdbcProperties.ClearAbsentFields.Name}=true. Then " + CopyAgain);
+                canClear ? $"{ClearAbsentFields}. Then " + CopyAgain : TakeWholeDocuments ?? CopyAgain);
         }
 
         for (var i = 0; i < layout.Columns.Length; i++)
@@ -66,6 +79,20 @@ internal sealed partial class FlattenedDocuments(JdbcSettings settings, Action<F
                     "change the column's type to text. Then " + CopyAgain);
             }
         }
+    }
+
+    private bool MayKeepRemovedField(SinkRecord record, Layout layout) =>
+        record.Headers.Any(header => header.Name == ExtractNewDocumentState.RemovesHeader)
+        && layout.Table.Columns.Any(column => MayKeepValue(column, record, layout));
+
+    /// <summary>For a document that the source has flattened. No preflight sees those, so the first gets the hint.
+    /// </summary>
+    private bool HasLostField(SinkRecord record, Layout layout)
+    {
+        if (!_isNamed && !settings.ClearsAbsentFields)
+            found(HintFor(settings.Url.Product));
+        _isNamed = true;
+        return settings.IsKeyed && record.Key.Struct?[Id].Text is { } id && _recent.Add(record, id, layout);
     }
 
     private bool MayKeepValue(Column column, SinkRecord record, Layout layout) =>

@@ -55,10 +55,11 @@ internal sealed class TransformOptions(
     /// </summary>
     public bool KeepsDrops => values.ContainsKey("pipeline.drops");
 
-    /// <summary>Whether the records may reach a relational sink that leaves an absent field's column as it is.
+    /// <summary>Whether the sink is relational, leaves an absent field's column as it is, and stores no headers.
     /// </summary>
-    public bool KeepsRemovedFields => !IsInSink
-        || (bool.TryParse(values.GetValueOrDefault("documents.clear.absent.fields"), out var clears) && !clears);
+    public bool KeepsRemovedFields =>
+        bool.TryParse(values.GetValueOrDefault("documents.clear.absent.fields"), out var clears) && !clears
+        && values.GetValueOrDefault("primary.key.mode") != "record_header";
 
     /// <summary>Whether a part of a value may be dropped. A source's events stay Debezium's.</summary>
     public bool MayTruncate => !IsInSink

@@ -173,21 +173,6 @@ public sealed class StreamTests(SharedMongo mongo)
     }
 
     [Fact]
-    public async Task AFlattenedDocumentThatHasLostAFieldIsMarkedForSinks()
-    {
-        await using var capture = await mongo.NewAsync("transforms=t",
-            "transforms.t.type=io.debezium.connector.mongodb.transforms.ExtractNewDocumentState");
-        await capture.RunAsync(Insert("a", 1));
-        await capture.StartAsync();
-        await capture.RunAsync(
-            $"[{Set(1, "n: 1")}, {{update: 'a', updates: [{{q: {{_id: 1}}, u: {{$unset: {{n: 1}}}}}}]}}]");
-
-        await capture.VerifiedAsync();
-        Assert.Equal([false, false, true],
-            capture.Records("a").Select(record => record.Headers.Any(header => header.Name == "__millrace.removes")));
-    }
-
-    [Fact]
     public async Task AMissingPostImageIsReportedWithItsCommandAndReplacedByTheDocument()
     {
         await using var capture = await mongo.NewAsync("capture.mode.full.update.type=post_image");
