@@ -33,4 +33,19 @@ public sealed partial class WritingTests
             await target.LinesAsync($"SELECT id, n, note, own FROM {rig.Table} ORDER BY id"));
         Assert.Empty(again.Found);
     }
+
+    [Fact]
+    public async Task ThePreflightNamesCascadesAndFlattenedDocuments()
+    {
+        var target = await databases.OfAsync("postgres");
+        await using var rig = new JdbcRig(target, "transforms=t",
+            "transforms.t.type=io.debezium.connector.mongodb.transforms.ExtractNewDocumentState");
+        await target.QueryAsync($"CREATE TABLE {rig.Table} (id int PRIMARY KEY); "
+            + $"CREATE TABLE {rig.Table}c (id int REFERENCES {rig.Table} ON DELETE CASCADE)");
+
+        var found = await rig.PreflightAsync();
+        await target.QueryAsync($"DROP TABLE {rig.Table}c");
+
+        Assert.Equal(["foreign_keys_and_triggers", "flattened_documents"], found.Select(it => it.Name));
+    }
 }
