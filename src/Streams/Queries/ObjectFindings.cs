@@ -38,7 +38,7 @@ internal static class ObjectFindings
             found.AddRange(OfRecords(feed, onlyWarns: false));
 
         // The count is negative after the retraction of rows that an earlier release has not counted.
-        if (jsonTexts != 0 && !view.Plan!.Meaning.Codes.ContainsValue(SqlFinding.TypeDiffers))
+        if (jsonTexts > 0 && !view.Plan!.Meaning.Codes.ContainsValue(SqlFinding.TypeDiffers))
             found.Add(new(SqlFinding.TypeDiffers,
                 "its result can differ from the source's: it takes an object or array from json as text, which here is "
                 + "that of jsonb, with sorted keys and other spaces",
