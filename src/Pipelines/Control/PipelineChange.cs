@@ -267,12 +267,23 @@ internal sealed partial class PipelineChange(
             _found.AddRange(await rules.CheckNewNamesAsync(capture, tables.Except(added), cancellation));
 
         _found.AddRange(await CheckTablesAsync(survey, tables, copied));
+        if (capture[JournalProperties.WritesTopics] && _ownLists is not { HidesColumns: true })
+            _found.AddRange(tables.Where(it => before.Includes(it.Listed) && it.HidesMore(before, after))
+                .Select(it => OfEarlierValues(it.Names.Topic)));
         _addsTables = added.Count > 0;
         var schema = _addsTables ? await PlanAddedAsync(capture, sink, added, tables) : new SchemaPlan();
         return WithTables(plan, tables, copied) with { Before = schema.Before, After = schema.After };
 
         bool HasOtherColumns(SurveyedTable table) => table.HasOtherColumns(before, after);
     }
+
+    private static Finding OfEarlierValues(string topic) => new("values_in_topic",
+        $"topic {topic} keeps the earlier values of the columns that are now hidden, until it is compacted",
+        $"once the table is copied, run 'millrace topic delete {topic}'. The topic is then written again")
+    {
+        Severity = Severity.Hint,
+        IsOnlyOfTopic = true,
+    };
 
     private PipelinePlan WithTables(PipelinePlan plan, List<SurveyedTable> all, List<SurveyedTable> copied) => plan with
     {

@@ -39,6 +39,11 @@ internal sealed record SurveyedTable(DescribedTable Whole, DescribedTable Publis
     public bool HasOtherColumns(TableSelection before, TableSelection after) => Columns.Any(column =>
         before.Masks(Listed, column.Name) != after.Masks(Listed, column.Name)
         || before.Omits(Listed, column.Name) != after.Omits(Listed, column.Name));
+
+    /// <summary>Whether a column that was in clear is now masked or left out.</summary>
+    public bool HidesMore(TableSelection before, TableSelection after) => Columns.Any(column =>
+        !before.Masks(Listed, column.Name) && !before.Omits(Listed, column.Name)
+        && (after.Masks(Listed, column.Name) || after.Omits(Listed, column.Name)));
 }
 
 /// <summary>Pairs a column's definition with the schema of its field in events. It may lack either.</summary>

@@ -167,6 +167,27 @@ public sealed class PipelineTopicsTests(PipelineServers servers) : IClassFixture
         Assert.Contains("11 rows, 0 differences", await _server.RunAsync(0, "connector", "verify", $"{_name}-source"));
     }
 
+    [Fact]
+    public async Task ANewMaskWarnsOfTheValuesThatStayInTheTopicUntilItIsDeleted()
+    {
+        await CreatePipelineAsync();
+        await UntilTopicAsync(values => values.Length == 9);
+
+        Assert.Contains($"topic delete {Orders}", await _pipeline.CommandAsync(0, "alter", "--mask", "orders.note"));
+        await UntilTopicAsync(values => values.Count(IsMasked) >= 9);
+        Assert.False(IsMasked(Librdkafka.Values(_server.Bootstrap, Orders)[0]));
+
+        await Admin.DeleteTopicsAsync([Orders]);
+        await UntilTopicAsync(values => values.Length >= 9 && values.All(IsMasked));
+        Assert.DoesNotContain("topic delete", await _pipeline.CommandAsync(0, "alter", "--unmask", "orders.note"));
+
+        static bool IsMasked(string value) => value.Contains("\"note\":\"***\"", StringComparison.Ordinal);
+
+        Task UntilTopicAsync(Func<string[], bool> condition) => Poll.Until(
+            () => Admin.GetMetadata(Librdkafka.Timeout).Topics.Exists(it => it.Topic == Orders)
+                && condition(Librdkafka.Values(_server.Bootstrap, Orders)), () => _server.Errors);
+    }
+
     /// <summary>A tombstone hides the row's earlier events from a new reader, as compaction does after a week.
     /// </summary>
     [Fact]
