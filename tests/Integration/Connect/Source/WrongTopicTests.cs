@@ -76,6 +76,27 @@ public sealed class WrongTopicTests(Servers servers)
     }
 
     [Fact]
+    public async Task ATableThatWasSeenUnloggedIsReadAgainOnceItIsLogged()
+    {
+        var scene = await CaptureScene.CreateAsync(servers, "wrong_unlogged",
+            "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1); CREATE TABLE u (id int PRIMARY KEY)",
+            "publication.autocreate.mode=all_tables");
+        await using (var first = scene.Start())
+            await scene.EventsAsync(first);
+        await scene.SqlAsync("ALTER TABLE t SET UNLOGGED");
+        await using var second = scene.Start();
+        Assert.Equal("t:r1 u:c1", await scene.EventsAsync(second, "UPDATE t SET id = 2; INSERT INTO u VALUES (1)"));
+        await CaptureScene.ReportsAsync(second, "not_capturable", "public.t");
+
+        await scene.SqlAsync("ALTER TABLE t SET LOGGED");
+
+        await second.UntilAsync(
+            () => TopicReader.Read(servers.Bootstrap, ["wrong_unlogged.public.t"]).Any(it => it.Value is null));
+        await UntilWrongAsync(second);
+        await AssertEqualAsync(scene, "t");
+    }
+
+    [Fact]
     public async Task KeysOfAnEarlierFormAreReportedUntilTheTopicIsEmptied()
     {
         var scene = await CaptureScene.CreateAsync(servers, "wrong_key",
@@ -147,6 +168,40 @@ public sealed class WrongTopicTests(Servers servers)
     }
 
     [Fact]
+    public async Task PartitionsThatLeaveDuringAStopKeepTheRulesOfTheirOwnRoot()
+    {
+        var scene = await CaptureScene.CreateAsync(servers, "wrong_roots", """
+            CREATE TABLE parts (id int PRIMARY KEY, secret text) PARTITION BY RANGE (id);
+            CREATE TABLE low PARTITION OF parts FOR VALUES FROM (0) TO (10);
+            CREATE TABLE gone PARTITION OF parts FOR VALUES FROM (10) TO (20);
+            CREATE TABLE high PARTITION OF parts DEFAULT;
+            CREATE TABLE notes (id int PRIMARY KEY, note text) PARTITION BY RANGE (id);
+            CREATE TABLE twin (LIKE notes INCLUDING ALL) PARTITION BY RANGE (id);
+            CREATE TABLE shown PARTITION OF notes DEFAULT; CREATE TABLE stays PARTITION OF twin DEFAULT
+            """, "table.include.list=public.(parts|gone|notes|twin) publication.autocreate.mode=all_tables "
+            + "column.exclude.list=public.(parts.secret|twin.note)");
+        await using (var first = scene.Start())
+            await scene.EventsAsync(first);
+
+        await scene.SqlAsync(
+            "INSERT INTO parts VALUES (1, 'private'), (11, 'private'); INSERT INTO notes VALUES (1, 'readable')");
+        await scene.SqlAsync("ALTER TABLE parts RENAME secret TO known; INSERT INTO parts VALUES (21, 'private')");
+        await scene.SqlAsync("""
+            ALTER TABLE parts DETACH PARTITION low; ALTER TABLE parts DETACH PARTITION high; DROP TABLE gone;
+            ALTER TABLE parts ADD n int; ALTER TABLE notes DETACH PARTITION shown
+            """);
+        await using var second = scene.Start();
+
+        Assert.Equal("gone:c11 high:c21 low:c1 shown:c1", await scene.EventsAsync(second));
+        foreach (var table in (string[])["low", "gone", "high"])
+            Assert.DoesNotContain("private", EventOf(table), StringComparison.Ordinal);
+        Assert.Contains("readable", EventOf("shown"), StringComparison.Ordinal);
+
+        string? EventOf(string name) =>
+            Assert.Single(TopicReader.Read(servers.Bootstrap, [$"wrong_roots.public.{name}"])).Value;
+    }
+
+    [Fact]
     public async Task ChangesThatPostgres14SendsForADetachedPartitionAreReportedAndEndWithARestart()
     {
         await using var old = new Servers { Binaries = TestServers.Require("postgresql14", "bin") };
@@ -166,11 +221,23 @@ public sealed class WrongTopicTests(Servers servers)
             await UntilWrongAsync(first, Sent, Left);
         }
 
-        await using var second = scene.Start();
-        Assert.Equal("parts:c1 parts:c11 parts:c2", await scene.EventsAsync(second, "INSERT INTO low VALUES (3)"));
-        await UntilWrongAsync(second, Sent, Left);
-        Assert.All(second.Status.Findings.Where(it => it.IsWrong),
-            finding => Assert.Contains("millrace cdc snapshot", finding.Cure, StringComparison.Ordinal));
+        await using (var second = scene.Start())
+        {
+            Assert.Equal("parts:c1 parts:c11 parts:c2", await scene.EventsAsync(second, "INSERT INTO low VALUES (3)"));
+            await UntilWrongAsync(second, Sent, Left);
+            Assert.All(second.Status.Findings.Where(it => it.IsWrong), finding => Assert.Contains(
+                "empty the topic; then run 'millrace cdc snapshot", finding.Cure, StringComparison.Ordinal));
+        }
+
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = old.Bootstrap }).Build();
+        await admin.DeleteTopicsAsync(["wrong_detached.public.parts"]);
+        await using var third = scene.Start();
+        await third.StreamingAsync();
+        await UntilWrongAsync(third, Sent, Left);
+        Assert.Null(await third.AskAsync("execute-snapshot", "public.parts"));
+        await UntilWrongAsync(third);
+        Assert.Equal(await scene.ScalarAsync("SELECT string_agg('parts:r' || id, ' ') FROM parts"),
+            await scene.EventsAsync(third));
     }
 
     private static Task UntilWrongAsync(ConnectorUnderTest connector, params string[] names) => connector.UntilAsync(
