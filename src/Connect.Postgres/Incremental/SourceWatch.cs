@@ -90,7 +90,8 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
         if (found.Count > 0 && left.Exists(t => !_postponed.Contains(t.Oid)))
             progress.Found(TableSelection.Postponed);
         _postponed = [.. left.Select(t => t.Oid)];
-        var choice = await new ChoiceChecks(sql, config, filter).RunAsync(all, cancellation);
+        var checks = new ChoiceChecks(sql, config, filter) { WithTopics = tables.State.Coverage?.Owners?.Keys ?? [] };
+        var choice = await checks.RunAsync(all, cancellation);
         var hints = filter.IsOfPipeline && found.Exists(f => f.Table is not null)
             ? new IdentityWatch(sql, config).HintsOf(left, found) : selection.Reports(found);
         progress.Findings.Replace(

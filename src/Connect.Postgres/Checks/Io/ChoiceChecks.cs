@@ -24,6 +24,9 @@ internal sealed class ChoiceChecks(NpgsqlConnection sql, ConnectorConfig config,
         ORDER BY i.relname COLLATE "C"
         """;
 
+    /// <summary>The names of the tables that have, or have had, a plain connector's topic.</summary>
+    public IEnumerable<string> WithTopics { get; init; } = [];
+
     public static bool Reports(Finding finding) =>
         finding.Name is "not_capturable" or "partition_not_excluded" or "partition_index";
 
@@ -44,10 +47,11 @@ internal sealed class ChoiceChecks(NpgsqlConnection sql, ConnectorConfig config,
             others.RemoveAll(t => t.Kind is 'v' or 'm');
         var chosen = (await Inheritance.WithLineageAsync(sql, others, cancellation))
             .Where(t => filter.Includes(t) && (hasList || t.Kind == 'r' || t.Lineage.Count > 0));
-        var copied = chosen.ToLookup(t => t.Kind == 'r' && filter.HasUnlogged);
+        var copied = chosen.ToLookup(t => t.Kind == 'r' && (filter.HasUnlogged || WithTopics.Contains(t.FullName)));
         return
         [
-            .. copied[true].Select(Outdated), .. copied[false].GroupBy(t => t.Kind).Select(NotCapturable),
+            .. copied[true].Select(table => filter.HasUnlogged ? Outdated(table) : OutdatedTopic(table)),
+            .. copied[false].GroupBy(t => t.Kind).Select(NotCapturable),
             .. OfExclusions(all), .. filter.HasUnlogged ? await OfPartitionIndexesAsync(all, cancellation) : [],
         ];
     }
@@ -57,6 +61,10 @@ internal sealed class ChoiceChecks(NpgsqlConnection sql, ConnectorConfig config,
         $"no log has the changes of the unlogged table {table.FullName}, so its copy is outdated until the cutover",
         $"in the source, run ALTER TABLE {table.QuotedName} SET LOGGED. If nothing reads its copy before the cutover, "
         + SourceRemedies.Accept(config, "not_capturable", table.FullName));
+
+    private static Finding OutdatedTopic(TableDescription table) => Finding.Wrong("not_capturable", table.FullName,
+        $"{table.FullName} has become unlogged, so its topic lacks its changes",
+        $"run ALTER TABLE {table.QuotedName} SET LOGGED, or leave the table out of the lists");
 
     private async Task<List<Finding>> OfPartitionIndexesAsync(
         IReadOnlyList<TableDescription> all, CancellationToken cancellation)

@@ -86,7 +86,7 @@ public sealed class WrongTopicTests(Servers servers)
         await scene.SqlAsync("ALTER TABLE t SET UNLOGGED");
         await using var second = scene.Start();
         Assert.Equal("t:r1 u:c1", await scene.EventsAsync(second, "UPDATE t SET id = 2; INSERT INTO u VALUES (1)"));
-        await CaptureScene.ReportsAsync(second, "not_capturable", "public.t");
+        await UntilWrongAsync(second, "not_capturable:public.t");
 
         await scene.SqlAsync("ALTER TABLE t SET LOGGED");
 
