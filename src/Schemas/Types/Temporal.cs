@@ -66,8 +66,14 @@ public readonly record struct Temporal(LogicalKind Kind, long Seconds, int Nanos
         return OffsetSeconds is { } offset ? string.Concat(text[..length], Zone(offset)) : new string(text[..length]);
     }
 
-    internal static Temporal OfDays(long days) => days is >= InfiniteDays or <= -InfiniteDays
-        ? Infinite(LogicalKind.Date, Math.Sign(days)) : new(LogicalKind.Date, days * SecondsPerDay, 0, null);
+    /// <exception cref="FormatException">The number exceeds Debezium's 32 bits, as one of milliseconds does.
+    /// </exception>
+    internal static Temporal OfDays(long days) => days switch
+    {
+        > int.MaxValue or < int.MinValue => throw new FormatException("the number is too large for days since 1970"),
+        >= InfiniteDays or <= -InfiniteDays => Infinite(LogicalKind.Date, Math.Sign(days)),
+        _ => new(LogicalKind.Date, days * SecondsPerDay, 0, null),
+    };
 
     /// <summary>Reads the struct of time.precision.mode=structured.</summary>
     internal static Temporal OfParts(LogicalKind kind, Struct parts)
