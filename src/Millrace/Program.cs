@@ -29,14 +29,6 @@ namespace Millrace;
 /// <summary>The entry point of the millrace command line.</summary>
 public static class Program
 {
-    private static readonly string[] Commands =
-    [
-        "server", "demo", "playground",
-        "topic", "produce", "consume", "group", "config", "acl", "audit", "user", "quota", "cluster",
-        "transaction", "security", "doctor", "verify", "cdc", "connect", "connector", "log", "bench", "schema",
-        "sql", "replicate", "pipeline", "plan", "apply", "export", "backup", "restore", "completion", "version",
-    ];
-
     /// <summary>Commands share options, and each option has a list of its commands that is not thread-safe.</summary>
     private static readonly Lock Parsing = new();
 
@@ -108,9 +100,15 @@ public static class Program
         if (only is not null && Create(only) is { } named)
             root.Add(named);
         else
-            Array.ForEach(Commands, name => root.Add(Create(name)!));
+            AddAll(root);
         HelpText.Extend(root);
         return root;
+    }
+
+    private static void AddAll(RootCommand root)
+    {
+        foreach (var name in CommandGroup.All.SelectMany(group => group.Names))
+            root.Add(Create(name)!);
     }
 
     /// <summary>A method of its own, so that compiling Main does not load SQL Server's driver.</summary>

@@ -38,6 +38,17 @@ public sealed partial class ExampleTests
         Assert.Equal(some, examples.Intersect(some));
     }
 
+    [Fact]
+    public void TheProgramsHelpListsEachCommandOnceUnderItsTask()
+    {
+        var (root, help) = (Program.Root(), new StringWriter());
+        root.Parse("--help").Invoke(new InvocationConfiguration { Output = help });
+
+        Assert.Contains("Copy and query a database:\n  replicate ", $"{help}", StringComparison.Ordinal);
+        Assert.All(root.Subcommands, command => Assert.Single(
+            $"{help}".Split('\n'), line => line.StartsWith($"  {command.Name} ", StringComparison.Ordinal)));
+    }
+
     /// <summary>There are two ways to type it.</summary>
     [Theory]
     [InlineData("topic")]

@@ -1,0 +1,18 @@
+namespace Millrace.Commands;
+
+/// <summary>The top-level commands for one task.</summary>
+internal sealed record CommandGroup(string Title, IReadOnlyList<string> Names)
+{
+    /// <summary>Every command, in the order of --help: the usual ones come first.</summary>
+    public static IReadOnlyList<CommandGroup> All =>
+    [
+        new("Start", ["demo", "playground", "server"]),
+        new("Copy and query a database", ["replicate", "pipeline", "sql"]),
+        new("Read and write topics", ["topic", "produce", "consume", "group", "schema", "transaction"]),
+        new("Run connectors", ["connector", "cdc", "connect"]),
+        new("Keep the setup in a file", ["export", "plan", "apply"]),
+        new("Operate", ["doctor", "verify", "cluster", "config", "backup", "restore", "log", "bench"]),
+        new("Secure", ["security", "user", "acl", "quota", "audit"]),
+        new("Other", ["completion", "version"]),
+    ];
+}
