@@ -71,8 +71,7 @@ internal sealed class ChangeStream : IDisposable
         var id = _server.Context.Config[MySqlProperties.ServerId] is var given and > 0
             ? (uint)given : (uint)RandomNumberGenerator.GetInt32(1 << 30, int.MaxValue);
         var request = await _server.RequestAsync(_position, id, cancellation);
-        var isOfPipeline = JournalProperties.HasJournal(_server.Context.Config.All);
-        if (isOfPipeline)
+        if (JournalProperties.HasJournal(_server.Context.Config.All))
             request = request with { Timeout = PipelineTimeout };
         await using var stream = await BinlogStream.OpenAsync(_server.Endpoint, request, cancellation);
         var isFirst = true;
@@ -83,7 +82,7 @@ internal sealed class ChangeStream : IDisposable
                 if (isFirst)
                     await StartAsync(next, cancellation);
                 isFirst = false;
-                if (next.Kind == EventKind.Heartbeat && (isOfPipeline || _server.IsMariaDb))
+                if (next.Kind == EventKind.Heartbeat)
                     await RequirePositionAsync(cancellation);
                 if (next.Kind is EventKind.Gtid or EventKind.Query)
                     publisher.Decoder ??= stream.Decoder.ForReplay();
@@ -113,8 +112,8 @@ internal sealed class ChangeStream : IDisposable
             : _output.AdvanceAsync(_position, cancellation);
 
     /// <summary>
-    /// If a reset replaces the stream's file by one of the same name, MariaDB only sends heartbeats until the new file
-    /// is longer. The next start names the gap.
+    /// If a reset replaces the stream's file by one of the same name, the server only sends heartbeats until the new
+    /// file is longer. The next start names the gap.
     /// </summary>
     private async Task RequirePositionAsync(CancellationToken cancellation)
     {

@@ -96,7 +96,7 @@ public abstract partial class BinlogContract
             source.IsMariaDb ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS", $"INSERT t VALUES (1, '{value}')");
     }
 
-    /// <summary>MariaDB keeps a stream open if a reset replaces its file by one of the same name.</summary>
+    /// <summary>The server keeps a stream open if a reset replaces its file by one of the same name.</summary>
     [Fact]
     public async Task ResetOfTheFirstBinlogStopsARunningConnector()
     {
