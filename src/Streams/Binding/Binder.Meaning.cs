@@ -105,8 +105,6 @@ public sealed partial class Binder
             or "count";
         if (!onlyTests)
             Array.ForEach(args, NoteMoney);
-        if (name == "is null")
-            return Array.ConvertAll(args, Functions.IgnoringJsonForm);
 
         var makesText =
             name is "concat" or "concat_ws" or "format" or "quote_literal" or "quote_nullable" or "array_to_string";

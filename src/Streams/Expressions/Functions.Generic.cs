@@ -15,7 +15,7 @@ public static partial class Functions
     {
         ("and" or "or", _) => Logical(name, Array.ConvertAll(args, arg => Condition(arg, name))),
         ("not", 1) => Expr.Call(name, SqlType.Boolean, [Condition(args[0], name)], Strict(a => Datum.Of(!a.IsTrue))),
-        ("is null", 1) => Test(name, args[0].Typed(), value => value.IsNull),
+        ("is null", 1) => Test(name, IgnoringJsonForm(args[0].Typed()), value => value.IsNull),
         ("is true", 1) => Test(name, Condition(args[0], name), value => value.IsTrue),
         ("is false", 1) => Test(name, Condition(args[0], name), value => !value.IsNull && !value.IsTrue),
         ("=" or "<>" or "<" or "<=" or ">" or ">=", 2) => Comparison(name, Comparable(name, args)),
