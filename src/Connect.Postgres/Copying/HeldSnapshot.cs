@@ -7,15 +7,10 @@ using Millrace.Connect.Postgres.Sessions.Io;
 
 namespace Millrace.Connect.Postgres.Copying;
 
-/// <summary>
-/// The snapshot of a view, in a transaction that locks no table. A migration that waits for one of the view's reads
-/// makes the application wait too, so the view ends after a few seconds of that.
-/// </summary>
+/// <summary>The snapshot of a view, in a transaction that locks no table.</summary>
 internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<Notice> log) : IAsyncDisposable
 {
     private const string Begin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;";
-    private const int MaxBlockedChecks = 5;
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(5);
 
@@ -23,15 +18,13 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
     private readonly CancellationTokenSource _stop = new();
     private ReplicationConnection? _holder;
     private Task _watching = Task.CompletedTask;
-    private volatile string? _whyEnded;
 
     public LsnPosition Position { get; private set; } = new(default(Lsn));
 
     /// <summary>Starts a transaction that sees the snapshot.</summary>
     public string BeginSql { get; private set; } = "";
 
-    /// <summary>Why the view has ended its own sessions; null if it has not.</summary>
-    public string? WhyEnded => _whyEnded;
+    public LockWatch Locks { get; } = new(id, log);
 
     /// <summary>Must precede the logins of the view's workers, which count as abandoned without it.</summary>
     public async Task ConnectAsync(CancellationToken cancellation)
@@ -56,7 +49,7 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
         if (lacksSlot)
             Position = new LsnPosition(await EndOfWalAsync(holder, cancellation)) { Visible = visible };
         Position = Position with { TransactionId = visible.Next };
-        _watching = WatchAsync(holder, _stop.Token);
+        _watching = Locks.RunAsync(holder, _stop.Token);
     }
 
     /// <summary>Ends the view's sessions from a new one, because the server may not notice that theirs are closed.
@@ -131,24 +124,6 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
         {
             return false;
         }
-    }
-
-    /// <summary>Its queries also keep the transaction within <see cref="ViewSessions.IdleLimit"/>.</summary>
-    private async Task WatchAsync(ReplicationConnection holder, CancellationToken cancellation)
-    {
-        string?[] before = [];
-        for (var checks = 0; checks < MaxBlockedChecks;)
-        {
-            await Task.Delay(CheckInterval, cancellation);
-            var blocked = await holder.QueryAsync(ViewSessions.BlockedSql(id), cancellation) is [_, var row] ? row : [];
-            checks = blocked.Length > 0 && blocked.SequenceEqual(before) ? checks + 1 : 0;
-            before = blocked;
-        }
-        var why = $"the copy was interrupted, because process {before[0]} of the source waited for its lock on "
-            + before[1];
-        _whyEnded = why;
-        log(why);
-        await EndSessionsAsync(cancellation);
     }
 
     private async Task EndSessionsAsync(CancellationToken cancellation)

@@ -180,8 +180,8 @@ internal sealed class PostgresView : IRawCopyView, IBlockView
         var reader = _readers[turn.Number];
         try
         {
-            var block = await ExplainedAsync(reader.CopyAsync(read, read.Query(columns, condition), cancellation));
-            for (; !block.IsEmpty; block = await ExplainedAsync(reader.NextAsync(cancellation)))
+            var blocks = new ResumedRead(reader, _snapshot.Locks, read, read.Query(columns, condition));
+            while (await ExplainedAsync(blocks.NextAsync(cancellation)) is { IsEmpty: false } block)
                 yield return block;
         }
         finally
@@ -193,14 +193,15 @@ internal sealed class PostgresView : IRawCopyView, IBlockView
     /// <summary>The target may use the same driver, and must not take the source's errors for its own.</summary>
     private async Task<T> ExplainedAsync<T>(Task<T> call)
     {
+        var interruptions = _snapshot.Locks.Interruptions;
         try
         {
             return await call;
         }
         catch (Exception e) when (e is PostgresServerException or Npgsql.NpgsqlException or IOException)
         {
-            throw new IOException(
-                _snapshot.WhyEnded ?? $"cannot read the source: {PostgresErrors.Describe(e, _context.Endpoint)}");
+            throw new IOException(_snapshot.Locks.ReasonSince(interruptions)
+                ?? $"cannot read the source: {PostgresErrors.Describe(e, _context.Endpoint)}");
         }
     }
 }

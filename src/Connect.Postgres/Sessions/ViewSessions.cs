@@ -45,8 +45,15 @@ internal static class ViewSessions
     /// </summary>
     public static string BlockedSql(string id) => $"""
         SELECT pg_stat_clear_snapshot();
-        SELECT pid, relation::regclass FROM pg_locks WHERE NOT granted AND pg_blocking_pids(pid)
+        SELECT pid, relation::regclass FROM pg_locks WHERE NOT granted AND locktype = 'relation' AND pg_blocking_pids(pid)
             && ARRAY(SELECT pid FROM pg_stat_activity WHERE application_name = '{WorkerNameOf(id)}')
         ORDER BY pid LIMIT 1
+        """;
+
+    /// <summary>Ends the workers that such statements wait for. Cancelling would not end a blocked write.</summary>
+    public static string EndBlockingSql(string id) => $"""
+        SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+        WHERE usename = session_user AND application_name = '{WorkerNameOf(id)}'
+            AND pid IN (SELECT unnest(pg_blocking_pids(pid)) FROM pg_locks WHERE NOT granted AND locktype = 'relation')
         """;
 }

@@ -95,6 +95,32 @@ public sealed class PostgresViewTests : IAsyncLifetime
         Assert.Contains("waited for its lock on t", (await Assert.ThrowsAsync<IOException>(() => endless)).Message);
     }
 
+    /// <summary>The rows do not fit in the sockets' buffers, so the server is still sending them.</summary>
+    [Theory]
+    [InlineData("ADD z int DEFAULT 1", true)]
+    [InlineData("ALTER a TYPE varchar(1) USING 'y'", false)]
+    public async Task AReadGivesWayToAMigrationAndContinuesIfItsRowsRemain(string change, bool continues)
+    {
+        await SqlAsync("CREATE TABLE big AS SELECT id, repeat('x', 999) AS a FROM generate_series(1, 20000) id; "
+            + "GRANT SELECT ON big TO reader");
+        await using var view = (IRawCopyView)await _source.OpenViewAsync(1, Cancellation);
+        var table = view.Tables.Single(it => it.Names.Name == "big");
+        var ids = new List<string>();
+
+        var error = await Record.ExceptionAsync(async () =>
+        {
+            await foreach (var block in view.CopyAsync(table, ["id", "a"], null, Cancellation))
+            {
+                if (ids.Count == 0)
+                    await SqlAsync($"SET lock_timeout = '1s'; ALTER TABLE big {change}; DELETE FROM big");
+                ids.AddRange(Encoding.UTF8.GetString(block.Span).TrimEnd().Split('\n').Select(it => it.Split('\t')[0]));
+            }
+        });
+
+        Assert.True(continues ? error is null : error is IOException, $"{error}");
+        Assert.Equal(Enumerable.Range(1, continues ? 20_000 : ids.Count).Select(id => $"{id}"), ids);
+    }
+
     [Fact]
     public async Task WithoutAFreeSlotItWaitsForRunningTransactionsToo()
     {

@@ -1,0 +1,69 @@
+using Millrace.Integration.Connect;
+using Millrace.Integration.Migrations;
+using Millrace.Shared;
+
+namespace Millrace.Integration.Pipelines;
+
+/// <summary>What an application and its pipeline notice of each other. Both databases have plain owners.</summary>
+public sealed class SourceGuestTests(PipelineServers servers) : IClassFixture<PipelineServers>, IAsyncLifetime
+{
+    private readonly string _name = "g" + Guid.NewGuid().ToString("N")[..8];
+    private PrivatePostgres _postgres = null!;
+    private MillraceServer _server = null!;
+    private TestPipeline _pipeline = null!;
+
+    private string Sessions => $"FROM pg_stat_activity WHERE usename = '{_name}'";
+
+    public async ValueTask InitializeAsync()
+    {
+        (_postgres, _server) = (await servers.PostgresAsync(), await servers.MillraceAsync());
+        var (source, target) = (await DatabaseAsync(_name), await DatabaseAsync($"{_name}_copy"));
+        _pipeline = new TestPipeline(_server, _name, source, target)
+        {
+            SourceUrl = source.Url.Replace("postgres@", $"{_name}@", StringComparison.Ordinal),
+            TargetUrl = target.Url.Replace("postgres@", $"{_name}_copy@", StringComparison.Ordinal),
+        };
+        await OwnerRunsAsync("CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1), (2), (3)");
+    }
+
+    public ValueTask DisposeAsync() => _pipeline?.DisposeAsync() ?? default;
+
+    [Fact]
+    public async Task AMigrationWithALockTimeoutSucceedsDuringACopy()
+    {
+        await BeginSlowCopyAsync();
+
+        await OwnerRunsAsync("SET lock_timeout = '1s'; ALTER TABLE t ADD c int; DELETE FROM t WHERE id > 100");
+
+        await _pipeline.CommandAsync(0, "alter", "--max-copy-rate", "0");
+        await _pipeline.UntilEqualAsync();
+    }
+
+    /// <summary>The rows do not fit in the sockets' buffers, so the read keeps its session and its lock.</summary>
+    private async Task BeginSlowCopyAsync()
+    {
+        await OwnerRunsAsync("INSERT INTO t SELECT generate_series(4, 15000), repeat('x', 999)");
+        await _pipeline.SendAsync(HttpMethod.Post, "pipelines",
+            new { source = _pipeline.SourceUrl, target = _pipeline.TargetUrl, max_copy_rate = 100 });
+        await UntilSessionsAsync("count(*) > 0", "wait_event = 'ClientWrite'");
+    }
+
+    private Task OwnerRunsAsync(string sql) => _pipeline.Source.RunAsync($"SET ROLE {_name}; {sql}; RESET ROLE");
+
+    private async Task UntilSessionsAsync(string goal, string filter)
+    {
+        List<string> seen = [];
+        await Poll.Until(async () =>
+        {
+            seen = await _pipeline.Source.LinesAsync($"SELECT application_name, state, left(query, 99) {Sessions}");
+            return await _postgres.ScalarAsync<bool>("postgres", $"SELECT {goal} {Sessions} AND {filter}");
+        }, () => $"{goal} where {filter}:\n{string.Join('\n', seen)}\n{_server.Errors}");
+    }
+
+    private async Task<TestDatabase> DatabaseAsync(string name)
+    {
+        var database = await TestDatabase.CreateAsync(_postgres, name);
+        await database.RunAsync($"CREATE ROLE {name} LOGIN REPLICATION; ALTER DATABASE {name} OWNER TO {name}");
+        return database;
+    }
+}
