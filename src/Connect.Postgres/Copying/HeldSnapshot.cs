@@ -18,11 +18,14 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
     private readonly CancellationTokenSource _stop = new();
     private ReplicationConnection? _holder;
     private Task _watching = Task.CompletedTask;
+    private volatile bool _awaitsTransactions;
 
     public LsnPosition Position { get; private set; } = new(default(Lsn));
 
     /// <summary>Starts a transaction that sees the snapshot.</summary>
     public string BeginSql { get; private set; } = "";
+
+    public bool AwaitsTransactions => _awaitsTransactions;
 
     public LockWatch Locks { get; } = new(id, log);
 
@@ -37,9 +40,11 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
     public async Task TakeAsync(bool hasPosition, CancellationToken cancellation)
     {
         var holder = _holder ?? throw new InvalidOperationException("the view is not connected");
+        _awaitsTransactions = hasPosition;
         var lacksSlot = hasPosition && !await TryImportAsync(holder, cancellation);
         if (lacksSlot)
             await AwaitRunningAsync(holder, cancellation);
+        _awaitsTransactions = false;
         if (lacksSlot || !hasPosition)
             await holder.QueryAsync(Begin, cancellation);
         var taken =
@@ -115,6 +120,7 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
             await sender.QueryAsync(ViewSessions.IdleLimit, cancellation);
             var created = (await sender.QueryAsync(
                 $"CREATE_REPLICATION_SLOT {slot} TEMPORARY LOGICAL pgoutput EXPORT_SNAPSHOT", cancellation))[0];
+            _awaitsTransactions = false;
             Position = new LsnPosition(Lsn.Parse(created[1] ?? "")).On(opening.Server);
             await holder.QueryAsync(BeginIn(created[2]), cancellation);
             await sender.QueryAsync($"DROP_REPLICATION_SLOT {slot}", cancellation);

@@ -22,6 +22,9 @@ internal sealed class PostgresCopySource(SourceKind kind, ConnectorConfig config
     private readonly PostgresEndpoint _endpoint = PostgresEndpoint.Of(config);
     private readonly string _id = RandomNumberGenerator.GetHexString(12, lowercase: true);
     private int _views;
+    private volatile PostgresView? _opening;
+
+    public override bool AwaitsTransactions => _opening?.AwaitsTransactions == true;
 
     public override async Task<string?> ActivityAsync(CancellationToken cancellation)
     {
@@ -77,6 +80,7 @@ internal sealed class PostgresCopySource(SourceKind kind, ConnectorConfig config
         var server = await PrimaryServer.FindAsync(_endpoint, cancellation);
         var context = new SnapshotContext(Config, server, filter, new TableSchemas(filter, Config));
         var view = new PostgresView(context, $"{_id}_{Interlocked.Increment(ref _views)}", readers, log);
+        _opening = view;
         try
         {
             await view.OpenAsync(cancellation);
@@ -86,6 +90,10 @@ internal sealed class PostgresCopySource(SourceKind kind, ConnectorConfig config
         {
             await view.DisposeAsync();
             throw;
+        }
+        finally
+        {
+            _opening = null;
         }
     }
 

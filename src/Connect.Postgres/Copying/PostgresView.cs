@@ -40,6 +40,8 @@ internal sealed class PostgresView : IRawCopyView, IBlockView
 
     public LogPosition Position => _snapshot.Position;
 
+    public bool AwaitsTransactions => _snapshot.AwaitsTransactions;
+
     public IReadOnlyList<ViewTable> Tables => _catalog.Tables;
 
     public IReadOnlyList<string> Unfollowed => _catalog.Unpublished;

@@ -8,6 +8,10 @@ namespace Millrace.Connect.Copying;
 /// <summary>A capture's database, for those who copy its tables. Each call makes its own connections.</summary>
 internal interface ICopySource
 {
+    /// <summary>Whether the view that is being opened still waits for running transactions, and so has no position.
+    /// </summary>
+    bool AwaitsTransactions => false;
+
     /// <summary>Reads <see cref="JournalPosition.Source"/>.</summary>
     LogPosition Parse(string position);
 

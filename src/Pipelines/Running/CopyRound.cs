@@ -43,6 +43,8 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
         var (view, before) = await OpenViewAsync(cancellation);
         if (await _search.FindAsync(view.Position, before, cancellation) is not { } at)
             return "the capture has not reached the source's present log";
+        if (at.Offset < cursor.Position.Offset)
+            return "the other tables have passed its snapshot";
         cursor.RequireSameEra(at);
         if (await _parts.Source.FindRewindAsync(_parts.Source.Parse(at.Source), cancellation) is { } rewind)
             return rewind;
@@ -97,7 +99,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, bool mayFo
         _progress.Await("the source to open a snapshot");
         var shared = _parts.Sharing is { } sharing && cursor.State is { HasCopied: false, CopiesAll: not null }
             ? await sharing.TryOpenAsync(before, jobs, NewPace(), _progress, cancellation) : null;
-        _view = shared ?? await _parts.Source.OpenViewAsync(jobs, before.Source, cancellation);
+        _view = shared ?? await new SnapshotWait(cursor, ApproachAsync).OpenAsync(before, cancellation);
         return (_view, shared?.Before ?? before);
     }
 

@@ -192,6 +192,14 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
         return report with { CopyBeganAtMs = NowMs, CopyPosition = position };
     });
 
+    /// <summary>Keeps the present step until <see cref="EndStaging"/>, while other tables are written.</summary>
+    /// <param name="searched">The journal must keep what follows, in which the snapshot's place is searched.</param>
+    public void BeginSnapshotWait(JournalPosition searched) => Update(report =>
+    {
+        _isStaging = true;
+        return report with { CopyPosition = searched };
+    });
+
     public void EndStaging()
     {
         lock (_lock)

@@ -1,5 +1,6 @@
 using Millrace.Integration.Connect;
 using Millrace.Integration.Migrations;
+using Millrace.Integration.Restoring;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Pipelines;
@@ -36,6 +37,24 @@ public sealed class SourceGuestTests(PipelineServers servers) : IClassFixture<Pi
         await OwnerRunsAsync("SET lock_timeout = '1s'; ALTER TABLE t ADD c int; DELETE FROM t WHERE id > 100");
 
         await _pipeline.CommandAsync(0, "alter", "--max-copy-rate", "0");
+        await _pipeline.UntilEqualAsync();
+    }
+
+    [Fact]
+    public async Task OtherTablesFlowWhileACopyWaitsForItsSnapshot()
+    {
+        await _pipeline.ReplicateAsync();
+        await using (var writer = await _postgres.HoldAsync("postgres", "BEGIN; SELECT txid_current()"))
+        {
+            await OwnerRunsAsync("CREATE TABLE added (id int PRIMARY KEY); INSERT INTO added VALUES (1), (2), (3)");
+            await _pipeline.UntilStatusAsync($"(process {writer.ProcessID}");
+
+            await OwnerRunsAsync("INSERT INTO t VALUES (4); DELETE FROM added WHERE id = 1");
+
+            await _pipeline.UntilAsync(
+                async _ => await _pipeline.Target.LinesAsync("SELECT max(id) FROM t") is ["4"], () => "the new row");
+            await Poll.Until(() => Librdkafka.Read(_server.Bootstrap, $"{_name}.public.t").Count == 4, () => "events");
+        }
         await _pipeline.UntilEqualAsync();
     }
 

@@ -46,6 +46,9 @@ internal sealed class PipelineWorld(int seed, PipelineBug bug) : TimeProvider
     /// <summary>Whether the target has DDL in its transactions.</summary>
     public bool CopiesAtomically => seed % 2 == 1;
 
+    /// <summary>Whether the source's views wait for their positions.</summary>
+    public bool HasLongTransactions => seed % 3 == 0;
+
     public int JournalStart { get; private set; }
 
     public override long TimestampFrequency => 1000;

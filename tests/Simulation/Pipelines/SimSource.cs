@@ -26,6 +26,8 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
 
     public ImmutableSortedDictionary<string, long> Tables => Log[^1].Tables;
 
+    public bool AwaitsTransactions { get; private set; }
+
     public static long Changed(long rows, long change) => unchecked((rows * 31) + change);
 
     public static JournalTable NamesOf(string table) => new(table, "s", table["s.".Length..], table);
@@ -74,8 +76,20 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
             ? "restored"
             : null);
 
-    public Task<ICopyView> OpenViewAsync(int readers, string? captured, CancellationToken cancellation) =>
-        world.Call<ICopyView>(() => new View(this, Log.Count - 1));
+    public async Task<ICopyView> OpenViewAsync(int readers, string? captured, CancellationToken cancellation)
+    {
+        if (!world.HasLongTransactions)
+            return await world.Call(() => new View(this, Log.Count - 1));
+        AwaitsTransactions = true;
+        await world.AfterAsync(world.Below(2000));
+        var view = new View(this, Log.Count - 1);
+
+        // A late response lets the target pass the view.
+        if (world.Strikes(oneIn: 4))
+            await world.AfterAsync(1500);
+        AwaitsTransactions = false;
+        return view;
+    }
 
     public Task<string> IdentityAsync(CancellationToken cancellation) => throw new NotSupportedException();
 

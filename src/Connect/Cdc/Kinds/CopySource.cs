@@ -9,6 +9,8 @@ namespace Millrace.Connect.Cdc.Kinds;
 /// <summary>What the copy sources of all products share: positions, and drivers' errors as ones to retry.</summary>
 internal abstract class CopySource(SourceKind kind, ConnectorConfig config) : ICopySource
 {
+    public virtual bool AwaitsTransactions => false;
+
     protected ConnectorConfig Config => config;
 
     public LogPosition Parse(string position) => kind.ParsePosition(JsonNode.Parse(position)!.AsObject());
