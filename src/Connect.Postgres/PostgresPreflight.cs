@@ -1,6 +1,7 @@
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Checks.Io;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Publications;
@@ -11,6 +12,7 @@ using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Streaming;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
+using Millrace.Pipelines.Products;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres;
@@ -23,6 +25,9 @@ internal sealed class PostgresPreflight(ConnectorConfig config)
 {
     private readonly PostgresEndpoint _endpoint = PostgresEndpoint.Of(config);
     private readonly string _slot = config[PostgresProperties.SlotName];
+
+    private bool TriggerKeepsIdentities =>
+        config[PostgresProperties.EventTrigger] && config[PostgresProperties.ReplicaIdentityAutosetMissing];
 
     public async Task RunAsync(KafkaPreflight kafka, List<Finding> found, CancellationToken cancellation)
     {
@@ -41,13 +46,22 @@ internal sealed class PostgresPreflight(ConnectorConfig config)
         found.InsertRange(0, checks);
         if (_endpoint.HasJournal)
             found.AddRange(await SequenceChecks.RunAsync(sql, selected.Tables, cancellation));
+        if (_endpoint.HasJournal && !TriggerKeepsIdentities)
+            found.AddRange(KeyChecks.OfDroppedKeys(selected.Tables));
         if (stored is not null && !found.Exists(f => f.Name is TopicOwners.Collision or TopicOwners.InvalidName))
             found.AddRange(await kafka.TopicsAsync(filter.Captured(tables), cancellation));
         var isNew = stored is null ? slot is null : stored.Offset?.Wal is not { SnapshotCompleted: true };
         var takesSnapshot = config[PostgresProperties.SnapshotMode] is var mode and not "no_data"
             && (isNew || mode == "always");
-        found.AddRange((await new SessionChecks(sql, config).ObstaclesAsync(takesSnapshot, cancellation))
-            .ExceptBy([.. found.Select(f => f.Name)], f => f.Name));
+        var obstacles = await new SessionChecks(sql, config).ObstaclesAsync(takesSnapshot, cancellation);
+        if (_endpoint.HasJournal && slot is null && obstacles.Find(f => f.Name == SourceScheme.Standby) is { } standby)
+        {
+            // No other fix, such as a publication on the primary, would make this server usable.
+            found.Clear();
+            found.Add(standby with { Cure = "give the primary's address, or list all servers in the source's URL" });
+            return;
+        }
+        found.AddRange(obstacles.ExceptBy([.. found.Select(f => f.Name)], f => f.Name));
         if (found.Exists(f => f.Name is "replication_privilege" or "senders_exhausted" or "slot_of_another"))
             return;
         if (slot is { Active: false } && await OtherHistoryAsync(sql, server, stored, cancellation) is { } changed)

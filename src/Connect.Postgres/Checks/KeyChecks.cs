@@ -51,6 +51,19 @@ internal static class KeyChecks
     public static string SetFull(IEnumerable<TableDescription> tables) =>
         string.Join(' ', tables.Select(t => $"ALTER TABLE {t.QuotedName} REPLICA IDENTITY FULL;"));
 
+    /// <summary>Warns of the tables whose replica identity would end with their key.</summary>
+    public static IEnumerable<Finding> OfDroppedKeys(IEnumerable<TableDescription> published) => published
+        .SelectMany(table => table.Partitions.Prepend(table))
+        .Where(table => table is { Kind: 'r', ReplicaIdentity: 'd', HasPrimaryKey: true }).Take(1)
+        .Select(example => new Finding("key_is_identity",
+            "if a migration drops a copied table's primary key, PostgreSQL refuses UPDATE and DELETE on that table, "
+            + "unless an administrator has given --event-trigger and --set-replica-identity",
+            "none is needed now. Before such a migration, run a statement like this as the owner, for the table or "
+            + $"each of its partitions: {SetFull([example])} Set it to DEFAULT again once the table has a key")
+        {
+            Severity = Severity.Hint,
+        });
+
     private static IEnumerable<Finding> OfOldRows(TableDescription table, IReadOnlyList<string> key, bool isConfigured)
     {
         var holders = HoldersWithout(table, key);

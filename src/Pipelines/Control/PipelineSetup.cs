@@ -113,7 +113,7 @@ internal sealed partial class PipelineSetup(
         sink = new PasswordFile(_target, request.TargetPasswordFile).Refer(connectors, sink, _found);
         var plan = new PipelinePlan(name, Exists: false)
         {
-            Findings = _found.ConvertAll(PipelineFinding.Of),
+            Findings = [.. _found.OrderBy(it => it.Name != SourceScheme.Standby).Select(PipelineFinding.Of)],
             Tables = tables.ConvertAll(table => table.Listed),
             Before = schema.Before,
             After = schema.After,

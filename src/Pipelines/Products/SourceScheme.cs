@@ -14,6 +14,9 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     /// <summary>The finding of a source that deletes its log at once. It prevents only a new capture.</summary>
     internal const string LogNotKept = "log_not_kept";
 
+    /// <summary>The finding of a server that cannot be a source, whatever else is fixed.</summary>
+    internal const string Standby = "standby";
+
     /// <summary>Whether the database keeps its log for a capture that does not run.</summary>
     public virtual bool RetainsLog => false;
 

@@ -58,6 +58,38 @@ public sealed class SourceGuestTests(PipelineServers servers) : IClassFixture<Pi
         await _pipeline.UntilEqualAsync();
     }
 
+    [Fact]
+    public async Task TheStartSaysHowAnOwnerCanDropAKeyWithoutFailedWrites()
+    {
+        const string Advice = """ALTER TABLE "public"."t" REPLICA IDENTITY FULL;""";
+        const string Migration =
+            "ALTER TABLE t DROP CONSTRAINT t_pkey; DELETE FROM t WHERE id = 1; ALTER TABLE t ADD PRIMARY KEY (id, v)";
+        await OwnerRunsAsync("UPDATE t SET v = 'a'");
+        Assert.Contains(Advice, await _pipeline.ReplicateAsync("--no-topics"));
+        await Assert.ThrowsAsync<Npgsql.PostgresException>(() => OwnerRunsAsync(Migration));
+
+        await OwnerRunsAsync($"{Advice} {Migration}; ALTER TABLE t REPLICA IDENTITY DEFAULT");
+
+        await _pipeline.UntilEqualAsync();
+        Assert.Equal(["d"], await _pipeline.Target.LinesAsync("SELECT relreplident FROM pg_class WHERE relname = 't'"));
+        Assert.DoesNotContain(Advice, await _pipeline.CommandAsync(0, "status"));
+    }
+
+    [Fact]
+    public async Task AStandbyIsTheFirstReasonOfItsRefusal()
+    {
+        await using var primary = await PrivatePostgres.StartAsync();
+        await primary.SqlAsync("postgres",
+            "CREATE ROLE app LOGIN REPLICATION; CREATE TABLE t (id int PRIMARY KEY); ALTER TABLE t OWNER TO app");
+        await using var standby = await primary.StandbyAsync();
+
+        var refusal = await _server.RunAsync(2, "replicate", $"postgresql://app@127.0.0.1:{standby.Port}/postgres",
+            _pipeline.TargetUrl, "--exclude", "absent");
+
+        Assert.StartsWith("error: this server is a standby, and the connector needs the primary", refusal);
+        Assert.DoesNotContain("CREATE PUBLICATION", refusal);
+    }
+
     /// <summary>The rows do not fit in the sockets' buffers, so the read keeps its session and its lock.</summary>
     private async Task BeginSlowCopyAsync()
     {
