@@ -57,6 +57,9 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
         }
     }
 
+    /// <summary>Whether other tables may be written beside the present step.</summary>
+    public bool IsStaging => Volatile.Read(ref _isStaging);
+
     public void Update(Func<RunReport, RunReport> change)
     {
         lock (_lock)

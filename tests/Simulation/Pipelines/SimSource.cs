@@ -26,6 +26,8 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
 
     public ImmutableSortedDictionary<string, long> Tables => Log[^1].Tables;
 
+    public string? Activity { get; set; } = "a lock";
+
     public bool AwaitsTransactions { get; private set; }
 
     public static long Changed(long rows, long change) => unchecked((rows * 31) + change);
@@ -93,7 +95,7 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
 
     public Task<string> IdentityAsync(CancellationToken cancellation) => throw new NotSupportedException();
 
-    public Task<string?> ActivityAsync(CancellationToken cancellation) => Task.FromResult<string?>("a lock");
+    public Task<string?> ActivityAsync(CancellationToken cancellation) => Task.FromResult(Activity);
 
     private ChangeEntry ChangeOf(string table) =>
         new(NamesOf(table), table, new ReadRecord(0, Log.Count, default, null, null, []));
