@@ -11,7 +11,7 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
 
     private readonly HashSet<string> _accepted = [.. request.Accept];
     private readonly HashSet<string> _added = [];
-    private readonly List<string> _lines = [];
+    private readonly List<ReportEntry> _entries = [];
 
     /// <summary>The commands that its lines may have.</summary>
     private readonly List<RemedyCommand> _commands = [];
@@ -30,7 +30,9 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
 
     public IReadOnlyList<string> Accepted => request.Accept;
 
-    public IReadOnlyList<string> Lines => _lines;
+    public IReadOnlyList<string> Lines => _entries.ConvertAll(entry => entry.Line);
+
+    public IReadOnlyList<string> Summary => ReportEntry.Summarize(_entries) ?? Lines;
 
     public IReadOnlyList<Difference> Left => _left;
 
@@ -46,8 +48,7 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
 
     public static string WarningOf(Finding finding) => $"warning: {finding.Problem}. Fix: {finding.Cure}";
 
-    /// <summary>Phases repeat each other's lines, so each is kept once.</summary>
-    public void Add(params IEnumerable<string> lines) => _lines.AddRange(lines.Where(_added.Add));
+    public void Add(params IEnumerable<string> lines) => AddOfKind(null, lines);
 
     public void AddCommands(IEnumerable<RemedyCommand> commands) => _commands.AddRange(commands);
 
@@ -57,9 +58,13 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
         AddCommands(line.Commands);
     }
 
-    public void AddWarning(Finding finding) => AddRemedy(new(WarningOf(finding), finding.Remedy.Commands));
+    public void AddWarning(Finding finding)
+    {
+        AddOfKind(finding.Name, WarningOf(finding));
+        AddCommands(finding.Remedy.Commands);
+    }
 
-    public void AddStatement(string sql) => Add("ran: " + sql[..Math.Min(sql.Length, MaxStatementLength)]
+    public void AddStatement(string sql) => AddOfKind("ran", "ran: " + sql[..Math.Min(sql.Length, MaxStatementLength)]
         .ReplaceLineEndings(" ") + (sql.Length > MaxStatementLength ? " ..." : ""));
 
     /// <param name="done">The last phase that has run.</param>
@@ -92,16 +97,24 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
         return request.Accept.Any(finding.IsNamedBy);
     }
 
-    public PipelineVerdict Safe(string conclusion) =>
-        new PipelineVerdict(true, [.. _lines, .. Judgement(), conclusion]).With(_commands);
+    public PipelineVerdict Safe(string conclusion) => VerdictOf(isSafe: true, conclusion).With(_commands);
 
     public PipelineVerdict Refused(string obstacle)
     {
-        List<string> lines = [.. _lines, .. Judgement(), $"Do not switch: {obstacle}."];
+        var verdict = VerdictOf(isSafe: false, $"Do not switch: {obstacle}.");
         if (Obstacle is null && !Unhealthy.Any())
-            return new PipelineVerdict(false, lines).With(_commands);
+            return verdict.With(_commands);
         var fix = Fix();
-        return new PipelineVerdict(false, [.. lines, fix.Text]).With(_commands.Concat(fix.Commands));
+
+        // A summary must not offer a command that accepts differences which it has not shown.
+        var shortFix = _left.Count(IsObstacle) <= ReportEntry.MaxOfKindInFull ? fix.Text
+            : "  Fix: remove each difference in the target, or give its name to --accept";
+        verdict = verdict with
+        {
+            Report = [.. verdict.Report, fix.Text],
+            Summary = verdict.Summary is { } summary ? [.. summary, shortFix] : null,
+        };
+        return verdict.With(_commands.Concat(fix.Commands));
     }
 
     /// <summary>A name, and the form of it that a printed command has.</summary>
@@ -115,15 +128,29 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
     private bool IsObstacle(Difference difference) =>
         difference.ChangesBehavior && !difference.IsTolerated && !_accepted.Overlaps(NamesOf(difference.Name));
 
-    private IEnumerable<string> Judgement()
+    /// <summary>Phases repeat each other's lines, so each is kept once.</summary>
+    private void AddOfKind(string? kind, params IEnumerable<string> lines) =>
+        _entries.AddRange(lines.Where(_added.Add).Select(line => new ReportEntry(line, kind)));
+
+    private PipelineVerdict VerdictOf(bool isSafe, string conclusion)
+    {
+        const string Note = "note: -o json gives every line, and the command pipeline diff lists the differences";
+        List<ReportEntry> entries = [.. _entries, .. Judgement()];
+        return new PipelineVerdict(isSafe, [.. entries.SelectMany(entry => entry.Lines), conclusion])
+        {
+            Summary = ReportEntry.Summarize(entries) is { } summary ? [.. summary, Note, conclusion] : null,
+        };
+    }
+
+    private IEnumerable<ReportEntry> Judgement()
     {
         foreach (var name in _met is null ? [] : request.Accept.Except(_met).Except(_used))
-            yield return $"warning: --accept {name} matches no difference";
+            yield return new($"warning: --accept {name} matches no difference");
         foreach (var finding in _wrong.OrderBy(it => it.IsUnhealthy))
         {
-            yield return $"{(finding.IsUnhealthy ? "wrong" : "accepted")}: {finding.Id}: {finding.Problem}";
+            yield return new($"{(finding.IsUnhealthy ? "wrong" : "accepted")}: {finding.Id}: {finding.Problem}");
             if (finding.IsUnhealthy)
-                yield return $"  Fix: {finding.Cure}";
+                yield return new($"  Fix: {finding.Cure}");
         }
         foreach (var difference in _left.OrderBy(IsObstacle))
         {
@@ -133,9 +160,11 @@ internal sealed class CutoverReport(string pipeline, CutoverRequest request)
                 { ChangesBehavior: false } => "note",
                 _ => difference.IsTolerated ? "warning" : "accepted",
             };
-            yield return $"{label}: {difference}";
-            foreach (var line in IsObstacle(difference) ? difference.Statement?.Split('\n') ?? [] : [])
-                yield return $"    {line}";
+            var statement = IsObstacle(difference) ? difference.Statement?.Split('\n') ?? [] : [];
+            yield return new($"{label}: {difference}", Kind: $"{label} {difference.Kind}")
+            {
+                Details = [.. statement.Select(line => $"    {line}")],
+            };
         }
     }
 

@@ -205,7 +205,7 @@ internal sealed class PipelineCutover(OpenPipeline pipeline, CutoverRequest requ
         {
             later.Add($"warning: the target's constraints may not be validated for the copied rows: {e.Message}");
         }
-        foreach (var line in later.Lines)
+        foreach (var line in later.Summary)
             await NotifyAsync(line);
     }
 }

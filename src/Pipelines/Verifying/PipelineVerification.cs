@@ -21,6 +21,10 @@ public sealed record PipelineVerdict(bool IsEqual, IReadOnlyList<string> Report)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<RemedyCommand>? Commands { get; init; }
 
+    /// <summary>A cutover's long report with one line for each frequent kind; null for any other report.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? Summary { get; init; }
+
     /// <summary>The rows, columns and tables that differ, or could not be compared.</summary>
     internal long Differences { get; init; }
 

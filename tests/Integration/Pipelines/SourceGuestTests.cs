@@ -90,6 +90,23 @@ public sealed class SourceGuestTests(PipelineServers servers) : IClassFixture<Pi
         Assert.DoesNotContain("CREATE PUBLICATION", refusal);
     }
 
+    [Fact]
+    public async Task ACutoverPrintsOneLineForVeryManyDifferencesOfAKind()
+    {
+        await _pipeline.ReplicateAsync("--no-topics");
+        var checks = Enumerable.Range(100, 120).Select(n => $"ADD CONSTRAINT c{n} CHECK (id <> {n})");
+        await _pipeline.Target.RunAsync($"ALTER TABLE t {string.Join(", ", checks)}");
+
+        var text = await _pipeline.CommandAsync(1, "cutover");
+        var json = await _pipeline.CommandAsync(1, "cutover", "-o", "json");
+
+        Assert.True(text.Split('\n').Length < 20, text);
+        Assert.Matches(@"differs: .*c100.*\(and 119 more of this kind\)", text);
+        Assert.DoesNotContain("c219", text);
+        Assert.Contains("c219", json);
+        Assert.DoesNotContain("more of this kind", json);
+    }
+
     /// <summary>The rows do not fit in the sockets' buffers, so the read keeps its session and its lock.</summary>
     private async Task BeginSlowCopyAsync()
     {

@@ -49,7 +49,9 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
     public int Show(PipelineVerdict verdict)
     {
         var report = verdict.Report.Select(line => Runnable(line, verdict.Commands ?? [], Data)).ToList();
-        Answer.Show(verdict with { Report = report }, text => report.ForEach(text.WriteLine));
+        var summary = verdict.Summary?.Select(line => Runnable(line, verdict.Commands ?? [], Data)).ToList();
+        Answer.Show(
+            verdict with { Report = report, Summary = null }, text => (summary ?? report).ForEach(text.WriteLine));
         return verdict.IsEqual ? ExitCode.Success : ExitCode.Failure;
     }
 
