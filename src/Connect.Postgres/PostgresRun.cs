@@ -36,8 +36,17 @@ internal sealed class PostgresRun(ConnectorConfig config, SourceProgress progres
 
     public override async Task<Probe> OpenProbeAsync(CancellationToken cancellation)
     {
-        var sql = await ReplicationConnection.OpenAsync(_endpoint.Probe, $"millrace {config.Name} probe", cancellation);
-        return new Probe(sql, token => sql.QueryAsync("SELECT 1", token));
+        var name = $"millrace {config.Name} probe";
+        if (SessionBudget.IsLimited(_endpoint))
+        {
+            var shared = new WatchSession(_endpoint, name, timeoutSeconds: 0);
+            return new Probe(shared, token => shared.ScalarAsync("SELECT 1", token));
+        }
+
+        // Only the first sessions learn the server's limit. After an error, the probe is opened again.
+        var sql = await ReplicationConnection.OpenAsync(_endpoint.Probe, name, cancellation);
+        return new Probe(sql, token => SessionBudget.IsLimited(_endpoint)
+            ? throw new IOException("the probe must share its session") : sql.QueryAsync("SELECT 1", token));
     }
 
     public override ConnectorException? Explain(Exception error) =>

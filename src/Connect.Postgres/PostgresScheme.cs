@@ -21,6 +21,7 @@ namespace Millrace.Connect.Postgres;
 public sealed partial class PostgresScheme() : SourceScheme("postgresql")
 {
     private const string Publication = "publication.name";
+    private const string ObjectsSession = "millrace objects";
 
     public override bool RetainsLog => true;
 
@@ -37,6 +38,8 @@ public sealed partial class PostgresScheme() : SourceScheme("postgresql")
     internal override bool CarriesCodeTo(TargetScheme target) => target.Name == Name;
 
     internal override bool HasEventTriggers => true;
+
+    internal override bool LimitsConnections => true;
 
     internal override FilterDialect Filters => new PostgresFilters();
 
@@ -73,8 +76,28 @@ public sealed partial class PostgresScheme() : SourceScheme("postgresql")
     internal override string DatabaseOf(ConnectorConfig capture) => capture.Given["database.dbname"];
 
     internal override async Task<ICatalogSession> OpenCatalogAsync(
-        ConnectorConfig capture, CancellationToken cancellation) => new PostgresCatalogSession(
-        await SqlSession.OpenAsync(PostgresEndpoint.Of(capture), "millrace objects", timeoutSeconds: 0, cancellation));
+        ConnectorConfig capture, CancellationToken cancellation)
+    {
+        var endpoint = PostgresEndpoint.Of(capture) with { Use = SessionUse.Read };
+        return new PostgresCatalogSession(
+            await SqlSession.OpenAsync(endpoint, ObjectsSession, timeoutSeconds: 0, cancellation));
+    }
+
+    internal override async Task<ICatalogSession> WatchCatalogAsync(
+        ConnectorConfig capture, CancellationToken cancellation)
+    {
+        var session = new WatchSession(PostgresEndpoint.Of(capture), ObjectsSession, timeoutSeconds: 0);
+        try
+        {
+            await session.ConnectAsync(cancellation);
+            return new CatalogWatch(session);
+        }
+        catch
+        {
+            await session.DisposeAsync();
+            throw;
+        }
+    }
 
     internal override async Task<DatabaseFacts> FactsAsync(ConnectorConfig capture, CancellationToken cancellation)
     {

@@ -4,6 +4,7 @@ using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Verification;
 using Millrace.Connect.Postgres.Verification.Io;
 
@@ -28,6 +29,7 @@ public sealed class PostgresVerification(ConnectorConfig config, string bootstra
         if (Config.TextOf(CaptureProperties.TableIncludeList).Length
             + Config.TextOf(PostgresProperties.SchemaIncludeList).Length == 0)
             yield break;
+        await using var use = await scanner.Session.Connection.UseAsync(SessionUse.Control, cancellation);
         var facts = new SourceFacts(scanner.Session.Sql);
         foreach (var table in (await facts.WithoutTopicAsync(scanner.Filter, scanner.Tables.ToHashSet(), cancellation))
             .Where(t => only.Count == 0 || only.Any(expression => Signal.Matches(expression, t.Key))))

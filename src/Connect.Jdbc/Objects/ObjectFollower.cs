@@ -81,7 +81,7 @@ internal sealed class ObjectFollower(
         Reading? reading;
         try
         {
-            await using var session = await reader.OpenSourceAsync(cancellation);
+            await using var session = await reader.WatchSourceAsync(cancellation);
             if (ledger.Objects.Count == 0 && await HasOnlyTablesAsync(reader, session, cancellation))
                 return false; // The polling reads the catalogs later, beside the rows.
             var known = phase == ObjectPhase.BeforeTables ? _prepared : null;
@@ -147,7 +147,7 @@ internal sealed class ObjectFollower(
             var isConnected = false; // The capture reports a source that is down.
             try
             {
-                await using var session = await reader.OpenSourceAsync(cancellation);
+                await using var session = await reader.WatchSourceAsync(cancellation);
                 isConnected = true;
                 for (; ; await Task.Delay(PollMs, cancellation))
                 {

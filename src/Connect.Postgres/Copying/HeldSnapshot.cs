@@ -11,6 +11,11 @@ namespace Millrace.Connect.Postgres.Copying;
 internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<Notice> log) : IAsyncDisposable
 {
     private const string Begin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;";
+
+    /// <summary>Under a lower limit, the snapshots of several views could leave no connection for their reads.
+    /// </summary>
+    private const int MinLimitForPlainHolder = 8;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(5);
 
@@ -30,9 +35,10 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
     public LockWatch Locks { get; } = new(id, log);
 
     /// <summary>Must precede the logins of the view's workers, which count as abandoned without it.</summary>
-    public async Task ConnectAsync(CancellationToken cancellation)
+    public async Task ConnectAsync(SessionUse use, CancellationToken cancellation)
     {
-        _holder = await ReplicationConnection.OpenAsync(_plain, ViewSessions.NameOf(id), cancellation);
+        _holder = await TryOpenSenderAsync(use, cancellation)
+            ?? await ReplicationConnection.OpenAsync(_plain with { Use = use }, ViewSessions.NameOf(id), cancellation);
         await _holder.QueryAsync(ViewSessions.IdleLimit, cancellation);
     }
 
@@ -129,6 +135,23 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
         catch (PostgresServerException e) when (e.SqlState is "53400" or "53300")
         {
             return false;
+        }
+    }
+
+    /// <summary>A WAL sender runs SQL too, and needs no ordinary connection. Null if none is wanted or granted.
+    /// </summary>
+    private async Task<ReplicationConnection?> TryOpenSenderAsync(SessionUse use, CancellationToken cancellation)
+    {
+        if (SessionBudget.LimitOf(endpoint) is not < MinLimitForPlainHolder)
+            return null;
+        try
+        {
+            return await ReplicationConnection.OpenAsync(
+                endpoint with { Use = use }, ViewSessions.NameOf(id), cancellation);
+        }
+        catch (PostgresServerException e) when (e.SqlState is "53300" or "42501")
+        {
+            return null;
         }
     }
 

@@ -36,7 +36,7 @@ internal sealed class PostgresCopySource(SourceKind kind, ConnectorConfig config
         if (await sql.QueryAsync(ViewSessions.AwaitedSql(_id), cancellation) is [[var polled]])
             return $"the source waits for {polled}";
         var working = await sql.QueryAsync(ViewSessions.WorkingSql(_id), cancellation);
-        return working is [] ? null : "the source runs a query";
+        return working is [] ? SessionBudget.Of(_endpoint)?.DescribeWait() : "the source runs a query";
     }
 
     protected override async Task<string> IdentifyAsync(CancellationToken cancellation)

@@ -33,7 +33,7 @@ internal sealed class PostgresView : IRawCopyView, IBlockView
         _id = id;
         _log = log;
         _snapshot = new HeldSnapshot(context.Endpoint, id, log);
-        _catalog = new ViewCatalog(context, _snapshot, hasRows: readers > 0);
+        _catalog = new ViewCatalog(context, id, _snapshot, hasRows: readers > 0);
         _readers = [.. Enumerable.Range(0, readers).Select(_ => new ViewReader(context, id, _snapshot, _catalog))];
         _numbers = new ReaderNumbers(readers);
     }
@@ -51,8 +51,8 @@ internal sealed class PostgresView : IRawCopyView, IBlockView
 
     public async Task OpenAsync(CancellationToken cancellation)
     {
-        await _snapshot.ConnectAsync(cancellation);
-        await _catalog.OpenAsync(ViewSessions.WorkerNameOf(_id), cancellation);
+        await _snapshot.ConnectAsync(_readers.Length > 0 ? SessionUse.Snapshot : SessionUse.Control, cancellation);
+        await _catalog.OpenAsync(cancellation);
     }
 
     public Task<bool> AgreesAsync(string? state, IReadOnlyCollection<string>? tables, CancellationToken cancellation) =>

@@ -21,7 +21,8 @@ namespace Millrace.Connect.Postgres.Copying;
 
 /// <summary>A view's tables, as the catalog of its snapshot has them. Thread-safe once it is open.</summary>
 /// <param name="hasRows">False for a view that only describes the tables of a capture that may not run yet.</param>
-internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot, bool hasRows) : IAsyncDisposable
+internal sealed class ViewCatalog(SnapshotContext context, string id, HeldSnapshot snapshot, bool hasRows)
+    : IAsyncDisposable
 {
     /// <summary>A table that was never analyzed has only the count of the statistics. This takes no lock.</summary>
     private const string RowsSql = """
@@ -29,7 +30,9 @@ internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot
         FROM pg_class WHERE relkind = 'r'
         """;
 
-    private readonly NpgsqlConnection _sql = new();
+    private readonly IntermittentSession _session =
+        new(context.Endpoint, ViewSessions.WorkerNameOf(id)) { Settings = ViewSessions.IdleLimit };
+
     private readonly ReaderNumbers _turns = new(1);
     private readonly ConcurrentDictionary<uint, TableRead> _reads = new();
     private Dictionary<string, TableDescription> _chosen = [];
@@ -43,18 +46,21 @@ internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot
 
     public bool IsUtf8 { get; private set; }
 
-    private Definitions Definitions => new(_sql, context.Filter);
+    private NpgsqlConnection Sql => _session.Sql;
+
+    private Definitions Definitions => new(Sql, context.Filter);
 
     public static IOException Changed(string? table) =>
         new($"{table} was altered or truncated in the source after its copy began");
 
     /// <summary>Takes the snapshot, and lists its tables.</summary>
-    public async Task OpenAsync(string applicationName, CancellationToken cancellation)
+    public async Task OpenAsync(CancellationToken cancellation)
     {
-        await SqlSession.OpenAsync(_sql, context.Endpoint, applicationName, 0, cancellation);
-        await Definitions.QueryAsync(ViewSessions.IdleLimit, cancellation);
-        IsUtf8 = SqlSession.EncodingOf(_sql) is null;
-        _earlier = await new Publication(_sql, context.Config).StateAsync(cancellation);
+        await using (await _session.UseAsync(SessionUse.Control, cancellation))
+        {
+            IsUtf8 = SqlSession.EncodingOf(Sql) is null;
+            _earlier = await new Publication(Sql, context.Config).StateAsync(cancellation);
+        }
         await snapshot.TakeAsync(hasRows, cancellation);
         Tables = await InSnapshotAsync(() => ListAsync(cancellation), cancellation);
     }
@@ -77,7 +83,7 @@ internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot
         var compared = (tables ?? _chosen.Keys.Union(tracked)).Except(postponed).ToList();
         using var turn = await _turns.AcquireAsync(cancellation);
         return await InSnapshotAsync(
-            () => new TableCreations(_sql, context.Filter, context.Config).AgreesAsync(state, compared, cancellation),
+            () => new TableCreations(Sql, context.Filter, context.Config).AgreesAsync(state, compared, cancellation),
             cancellation);
     }
 
@@ -85,12 +91,13 @@ internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot
         IReadOnlyList<ViewTable> tables, CancellationToken cancellation)
     {
         using var turn = await _turns.AcquireAsync(cancellation);
+        await using var use = await _session.UseAsync(SessionUse.Control, cancellation);
         uint[] oids = [.. tables.Select(OidOf)];
         var (fingerprints, creations) = await InSnapshotAsync(async () =>
         {
             await PlanAsync(oids, cancellation);
             return (await Definitions.FingerprintsAsync(oids, cancellation),
-                await new TableCreations(_sql, context.Filter, context.Config).ReadAsync(oids, cancellation));
+                await new TableCreations(Sql, context.Filter, context.Config).ReadAsync(oids, cancellation));
         }, cancellation);
 
         // The server's functions that print DDL see the latest catalog.
@@ -106,7 +113,7 @@ internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot
     /// <inheritdoc cref="TableAccess.OpenPolicies"/>
     public string? OpenPoliciesOf(uint table) => _reads.GetValueOrDefault(table)?.Access.OpenPolicies;
 
-    public ValueTask DisposeAsync() => _sql.DisposeAsync();
+    public ValueTask DisposeAsync() => _session.DisposeAsync();
 
     private static long Number(string? text) => long.Parse(text ?? "0", CultureInfo.InvariantCulture);
 
@@ -116,9 +123,9 @@ internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot
 
     private async Task<List<ViewTable>> ListAsync(CancellationToken cancellation)
     {
-        _publication = await new Publication(_sql, context.Config).StateAsync(cancellation);
+        _publication = await new Publication(Sql, context.Config).StateAsync(cancellation);
         context.Filter.ViaRoot = _publication?.ViaRoot ?? context.Filter.ViaRoot;
-        _all = await new Catalog(_sql) { ListsUnlogged = context.Filter.HasUnlogged }.NamesAsync(null, cancellation);
+        _all = await new Catalog(Sql) { ListsUnlogged = context.Filter.HasUnlogged }.NamesAsync(null, cancellation);
         _chosen = context.Filter.Captured(_all).DistinctBy(table => table.FullName).ToDictionary(it => it.FullName);
         var own = (await Definitions.QueryAsync(RowsSql, cancellation))
             .ToDictionary(row => Number(row[0]), row => Number(row[1]));
@@ -139,9 +146,9 @@ internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot
 
     private async Task PlanAsync(uint[] oids, CancellationToken cancellation)
     {
-        var tables = await new Catalog(_sql).TablesAsync(oids, cancellation);
+        var tables = await new Catalog(Sql).TablesAsync(oids, cancellation);
         var publication = context.Config[PostgresProperties.PublicationName];
-        var reads = await new ReadPlanner(_sql, context.Schemas, publication, inTransaction: true)
+        var reads = await new ReadPlanner(Sql, context.Schemas, publication, inTransaction: true)
             .PlanAsync(tables.ConvertAll(table => new SnapshotTable(table, SelectOf(table))), cancellation);
         if (hasRows && ReadFindings.Of(reads, context.Endpoint.User).ToList() is { Count: > 0 } obstacles)
             throw new ConnectorException(obstacles);
@@ -151,6 +158,7 @@ internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot
 
     private async Task<T> InSnapshotAsync<T>(Func<Task<T>> read, CancellationToken cancellation)
     {
+        await using var use = await _session.UseAsync(SessionUse.Control, cancellation);
         try
         {
             await Definitions.QueryAsync(snapshot.BeginSql, cancellation);
@@ -158,7 +166,7 @@ internal sealed class ViewCatalog(SnapshotContext context, HeldSnapshot snapshot
         }
         finally
         {
-            if (_sql.State == System.Data.ConnectionState.Open)
+            if (Sql.State == System.Data.ConnectionState.Open)
                 await Definitions.QueryAsync("ROLLBACK", cancellation);
         }
     }

@@ -98,8 +98,10 @@ internal sealed class ViewReader(SnapshotContext context, string id, HeldSnapsho
         return MemoryMarshal.AsMemory(large);
     }
 
-    /// <summary>Releases the locks of a read that has failed or was abandoned.</summary>
-    public ValueTask ReleaseAsync() => _isInTransaction ? DisposeAsync() : default;
+    /// <summary>Releases the locks of a read that has failed or was abandoned, and under a limit its connection.
+    /// </summary>
+    public ValueTask ReleaseAsync() =>
+        _isInTransaction || SessionBudget.IsLimited(context.Endpoint) ? DisposeAsync() : default;
 
     public async ValueTask DisposeAsync()
     {
@@ -114,8 +116,8 @@ internal sealed class ViewReader(SnapshotContext context, string id, HeldSnapsho
         _line = default;
         if (_sql is null)
         {
-            _sql = await ReplicationConnection.OpenAsync(
-                context.Endpoint with { Replicates = false }, ViewSessions.WorkerNameOf(id), cancellation);
+            var endpoint = context.Endpoint with { Replicates = false, Use = SessionUse.Read };
+            _sql = await ReplicationConnection.OpenAsync(endpoint, ViewSessions.WorkerNameOf(id), cancellation);
             _converter = TextConverter.For(_sql.ServerEncoding);
             await _sql.QueryAsync(Settings + context.Config[PostgresProperties.InitialStatements], cancellation);
         }

@@ -16,7 +16,7 @@ using Npgsql;
 namespace Millrace.Connect.Postgres.Incremental;
 
 /// <summary>
-/// Watches the publication and the tables on its own connection, so that the stream never waits for their locks. A gap
+/// Watches the publication and the tables on another connection, so that the stream never waits for their locks. A gap
 /// ends the attempt; the next start detects it again and applies gap.policy. A new table that matches the table lists
 /// is added to the publication and passed to <see cref="NewTables"/>, or reported with the reason why it cannot be.
 /// </summary>
@@ -43,27 +43,41 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
     public async Task RunAsync(CancellationToken cancellation)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(config[PostgresProperties.GapCheckIntervalMs]));
-        await using var sql = await SqlSession.OpenAsync(endpoint, $"millrace {config.Name} watch", 30, cancellation);
-        var schemas = sql.PostgreSqlVersion.Major >= FirstWithSchemas
+        await using var session = new WatchSession(endpoint, $"millrace {config.Name} watch", timeoutSeconds: 30);
+        var version = await session.GetAsync(sql => Task.FromResult(sql.PostgreSqlVersion), cancellation);
+        var schemas = version.Major >= FirstWithSchemas
             ? " UNION ALL SELECT oid, xmin FROM pg_publication_namespace" : "";
         (string?, PublicationState?) seen = default;
         var rules = new RuleWatch(config, filter, progress.Findings, log);
         while (await timer.WaitForNextTickAsync(cancellation))
         {
-            await rules.CheckAsync(sql, cancellation);
+            await session.RunAsync(sql => rules.CheckAsync(sql, cancellation), cancellation);
             if (filter is { IsOfPipeline: true, NeedsOldRows: true } && tables.State.Coverage is { } coverage)
-                await new IdentityWatch(sql, config).CheckAsync(coverage, cancellation);
-            await using var version = new NpgsqlCommand($"{VersionSql}{schemas}) catalogs", sql);
-            var now = ((string?)await version.ExecuteScalarAsync(cancellation), tables.State);
+                await session.RunAsync(
+                    sql => new IdentityWatch(sql, config).CheckAsync(coverage, cancellation), cancellation);
+            var catalogs = await session.ScalarAsync($"{VersionSql}{schemas}) catalogs", cancellation);
+            var now = ((string?)catalogs, tables.State);
             if (now == seen && (_postponed.Count == 0 || Stopwatch.GetTimestamp() < _retryAt))
                 continue;
             var begun = Stopwatch.GetTimestamp();
-            await CheckAsync(sql, now != seen, cancellation);
+            await CheckAsync(session, now != seen, cancellation);
             (seen, _retryAt) = (now, begun + (BackoffFactor * (Stopwatch.GetTimestamp() - begun)));
         }
     }
 
-    private async Task CheckAsync(NpgsqlConnection sql, bool isChanged, CancellationToken cancellation)
+    private async Task CheckAsync(WatchSession session, bool isChanged, CancellationToken cancellation)
+    {
+        var additions = await session.GetAsync(sql => AddTablesAsync(sql, cancellation), cancellation);
+        if (isChanged || additions.HasReadyTables)
+        {
+            var done = new TaskCompletionSource<SignalRefusal?>(TaskCreationOptions.RunContinuationsAsynchronously);
+            signals.Add(new Signal("watch", Signal.TablesChanged, []) { Response = done });
+            await done.Task.WaitAsync(cancellation);
+        }
+        await session.RunAsync(sql => ReportAsync(sql, additions, cancellation), cancellation);
+    }
+
+    private async Task<Additions> AddTablesAsync(NpgsqlConnection sql, CancellationToken cancellation)
     {
         var (publication, all, chosen, _) = await tables.LookAsync(sql, cancellation);
         var published = new PublishedTables(publication);
@@ -77,12 +91,13 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
             fresh, await selection.PlannerAsync(all, fresh, cancellation), cancellation);
         if (ready.FindAll(t => !published.Names(t)) is { Count: > 0 } unpublished)
             found.AddRange(await PublishAsync(sql, all, unpublished, cancellation));
-        if (isChanged || ready.Count > 0)
-        {
-            var done = new TaskCompletionSource<SignalRefusal?>(TaskCreationOptions.RunContinuationsAsynchronously);
-            signals.Add(new Signal("watch", Signal.TablesChanged, []) { Response = done });
-            await done.Task.WaitAsync(cancellation);
-        }
+        return new Additions(all, chosen, found, HasReadyTables: ready.Count > 0);
+    }
+
+    private async Task ReportAsync(NpgsqlConnection sql, Additions additions, CancellationToken cancellation)
+    {
+        var (all, chosen, found, _) = additions;
+        var selection = new TableSelection(sql, config, filter);
         var left = await DescribeAsync(sql, Uncovered(chosen), cancellation);
         if (left.Count > 0)
             found.AddRange(await selection.ObstaclesByTableAsync(
@@ -130,6 +145,11 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
             return refused is null ? [finding] : added.ConvertAll(table => finding with { Table = table.FullName });
         }
     }
+
+    /// <param name="Found">Why tables could not be published.</param>
+    /// <param name="HasReadyTables">Whether there are new tables that can be captured.</param>
+    private sealed record Additions(IReadOnlyList<TableDescription> All, IReadOnlyList<TableDescription> Chosen,
+        List<Finding> Found, bool HasReadyTables);
 }
 
 /// <summary>Ends an attempt because changes are missing; the next attempt applies gap.policy.</summary>

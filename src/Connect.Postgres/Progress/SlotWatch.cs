@@ -15,8 +15,7 @@ namespace Millrace.Connect.Postgres.Progress;
 /// <summary>
 /// Polls the slot's retained WAL and the server's WAL position every second, and warns before the server invalidates
 /// the slot. Also estimates the row count of the table in a snapshot. Runs as long as the connector exists, because the
-/// slot retains WAL during snapshots, retries, pauses and failures too. Uses its own connection and never stops the
-/// connector.
+/// slot retains WAL during snapshots, retries, pauses and failures too. It never stops the connector.
 /// </summary>
 internal sealed class SlotWatch(
     ConnectorConfig config, WalLimit limit, StandbyGuard standbys, SourceProgress progress, Action<Notice> log)
@@ -64,24 +63,25 @@ internal sealed class SlotWatch(
     {
         using var timer = new PeriodicTimer(Interval);
         var timeoutSeconds = _endpoint.HasJournal ? 15 : 30;
-        await using var sql =
-            await SqlSession.OpenAsync(_endpoint, $"millrace {config.Name} watch", timeoutSeconds, cancellation);
+        await using var session = new WatchSession(_endpoint, $"millrace {config.Name} watch", timeoutSeconds);
         do
-        {
-            var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);
-            if (slot is not null && !IsPaused)
-                await CheckStandbysAsync(sql, slot, cancellation);
-            var seen = slot is null ? null
-                : new SlotState(_slot, slot, await OldTransactions.ReadAsync(sql, cancellation));
-            Show(seen);
-            if (seen is not null)
-                Warn(seen);
-            if (_endpoint.HasJournal)
-                await GuardAsync(sql, slot, cancellation);
-            if (progress.Unestimated is { } table)
-                progress.Estimated(table, await PostgresTables.RowsAsync(sql, table, cancellation));
-        }
+            await session.RunAsync(sql => CheckAsync(sql, cancellation), cancellation);
         while (!IsPaused && await timer.WaitForNextTickAsync(cancellation));
+    }
+
+    private async Task CheckAsync(NpgsqlConnection sql, CancellationToken cancellation)
+    {
+        var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);
+        if (slot is not null && !IsPaused)
+            await CheckStandbysAsync(sql, slot, cancellation);
+        var seen = slot is null ? null : new SlotState(_slot, slot, await OldTransactions.ReadAsync(sql, cancellation));
+        Show(seen);
+        if (seen is not null)
+            Warn(seen);
+        if (_endpoint.HasJournal)
+            await GuardAsync(sql, slot, cancellation);
+        if (progress.Unestimated is { } table)
+            progress.Estimated(table, await PostgresTables.RowsAsync(sql, table, cancellation));
     }
 
     /// <summary>
@@ -127,6 +127,7 @@ internal sealed class SlotWatch(
             SafeBytes = limit.SafeBytes(slot),
             PinnedBy = old.Names,
             PinnedSeconds = old.Seconds,
+            Load = SessionBudget.Of(_endpoint)?.LoadOf(_endpoint),
         };
         progress.Watched(new LsnPosition(slot.ServerEnd), retained, new LsnPosition(slot.ConfirmedFlush));
     }

@@ -43,6 +43,14 @@ internal sealed record PostgresEndpoint(string Host, int Port, string User, stri
     /// <summary>Whether it is a pipeline's, whose stream gives up a silent server sooner.</summary>
     public bool HasJournal { get; private init; }
 
+    /// <summary>Null for a plain connector, and for a login within one that the budget has admitted.</summary>
+    public BudgetKey? Budget { get; init; }
+
+    /// <summary>The user's limit for the sessions of that budget; 0 for none.</summary>
+    public int MaxConnections { get; private init; }
+
+    public SessionUse Use { get; init; }
+
     /// <summary>The properties, if their references are yet to be read for a login.</summary>
     private ConnectorConfig? Referring { get; init; }
 
@@ -81,11 +89,16 @@ internal sealed record PostgresEndpoint(string Host, int Port, string User, stri
             TcpKeepAlive = config[PostgresProperties.TcpKeepAlive],
             ReceiveTimeoutMs = config[PostgresProperties.ReceiveTimeoutMs],
             HasJournal = JournalProperties.HasJournal(config.All),
+            MaxConnections = config[JournalProperties.MaxSourceConnections],
             Referring = config.Reread is null ? null : config,
         };
         endpoint = endpoint.Servers() is [var only] ? only : endpoint;
         var recipient = new TokenRecipient(endpoint.Host, endpoint.SslMode, HasSecret: endpoint.Password.Length > 0);
-        return endpoint with { Token = TokenProperties.Of(config, recipient) };
+        return endpoint with
+        {
+            Token = TokenProperties.Of(config, recipient),
+            Budget = endpoint.HasJournal ? new(config.Name, endpoint.Address, endpoint.Database, endpoint.User) : null,
+        };
     }
 
     /// <summary>The endpoint with the present values of its secrets, and with a new token.</summary>

@@ -45,7 +45,8 @@ internal static class ViewSessions
     /// </summary>
     public static string BlockedSql(string id) => $"""
         SELECT pg_stat_clear_snapshot();
-        SELECT pid, relation::regclass FROM pg_locks WHERE NOT granted AND locktype = 'relation' AND pg_blocking_pids(pid)
+        SELECT pid, relation::regclass FROM pg_locks
+        WHERE NOT granted AND locktype = 'relation' AND pg_blocking_pids(pid)
             && ARRAY(SELECT pid FROM pg_stat_activity WHERE application_name = '{WorkerNameOf(id)}')
         ORDER BY pid LIMIT 1
         """;

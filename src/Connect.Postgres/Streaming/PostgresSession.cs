@@ -153,11 +153,10 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
     public override async IAsyncEnumerable<LogSample> SampleAsync(
         [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await using var sql =
-            await SqlSession.OpenAsync(_reads.Endpoint, $"{ApplicationName} marks", TimeoutSeconds, cancellation);
-        for (var ends = new WalEnds(sql); ;)
+        await using var session = new WatchSession(_reads.Endpoint, $"{ApplicationName} marks", TimeoutSeconds);
+        for (var ends = new WalEnds(); ;)
         {
-            var sample = await ends.NextAsync(cancellation);
+            var sample = await session.GetAsync(sql => ends.NextAsync(sql, cancellation), cancellation);
             if (_requests.TryMark(((LsnPosition)sample.End).End))
                 await _stream!.SendStatusAsync(cancellation, wantsKeepalive: true);
             yield return sample;
@@ -174,6 +173,8 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
         _heartbeats ??= await SqlSession.OpenAsync(_reads.Endpoint, ApplicationName, TimeoutSeconds, cancellation);
         await SqlSession.TryAsync(
             _heartbeats, _config, CaptureProperties.HeartbeatActionQuery, context.Log, cancellation);
+        if (SessionBudget.IsLimited(_reads.Endpoint))
+            await _heartbeats.CloseAsync();
     }
 
     /// <summary>The server may discard earlier WAL. With row state, that waits until the state is stored too.</summary>

@@ -67,7 +67,7 @@ internal sealed class PostgresScanner : ITableScanner
 
     public TopicAccess Access { get; }
 
-    public bool HidesMigrations => Session.Sql.PostgreSqlVersion.Major < MigrationWatch.FirstVersion;
+    public bool HidesMigrations { get; private set; }
 
     public async Task OpenAsync(IEnumerable<string> added, CancellationToken cancellation)
     {
@@ -75,29 +75,32 @@ internal sealed class PostgresScanner : ITableScanner
         var stored = await StoredState.PeekAsync(router, _config, cancellation);
         foreach (var table in added.Concat(stored.Offset?.Queue.AddedTables ?? []))
             Filter.Add(table);
-        await Session.OpenAsync(cancellation);
+        await using var use = await Session.Connection.UseAsync(SessionUse.Control, cancellation);
+        HidesMigrations = Session.Sql.PostgreSqlVersion.Major < MigrationWatch.FirstVersion;
         Tables = await MatchAsync([".*"], cancellation);
         _rowFilters =
             await new SourceFacts(Session.Sql)
                 .RowFiltersAsync(_config[PostgresProperties.PublicationName], cancellation);
     }
 
-    public async Task OpenAsGuestAsync(IEnumerable<string> added, CancellationToken cancellation)
+    public Task OpenAsGuestAsync(IEnumerable<string> added, CancellationToken cancellation)
     {
-        await Session.OpenAsync(cancellation);
-        await using (var limits = new Npgsql.NpgsqlCommand(GuestLimits, Session.Sql))
-            await limits.ExecuteNonQueryAsync(cancellation);
-        await OpenAsync(added, cancellation);
+        Session.Connection.Settings = GuestLimits;
+        return OpenAsync(added, cancellation);
     }
 
     public bool FiltersRowsOf(string table) => _rowFilters.GetValueOrDefault(table) is not null;
 
     public async Task<IReadOnlyCollection<string>> MatchAsync(
-        IReadOnlyList<string> expressions, CancellationToken cancellation) =>
-        [.. await new CapturedTables(Session.Sql, _config, Filter).MatchAsync(expressions, cancellation)];
+        IReadOnlyList<string> expressions, CancellationToken cancellation)
+    {
+        await using var use = await Session.Connection.UseAsync(SessionUse.Control, cancellation);
+        return [.. await new CapturedTables(Session.Sql, _config, Filter).MatchAsync(expressions, cancellation)];
+    }
 
     public async Task<List<string?[]>> QueryAsync(string settings, string sql, CancellationToken cancellation)
     {
+        await using var use = await Session.Connection.UseAsync(SessionUse.Read, cancellation);
         await using var transaction = await Session.Sql.BeginTransactionAsync(cancellation);
         var queries = new Definitions(Session.Sql, Filter);
         await queries.QueryAsync(settings, cancellation);
@@ -112,6 +115,7 @@ internal sealed class PostgresScanner : ITableScanner
     /// </summary>
     public async Task<LogPosition> EndAsync(CancellationToken cancellation)
     {
+        await using var use = await Session.Connection.UseAsync(SessionUse.Control, cancellation);
         var end = new LsnPosition((await Session.PositionAsync(cancellation)).High);
         await using var nudge = new Npgsql.NpgsqlCommand(
             "SELECT pg_current_xact_id() WHERE pg_current_wal_flush_lsn() < pg_current_wal_insert_lsn()", Session.Sql);
@@ -121,6 +125,7 @@ internal sealed class PostgresScanner : ITableScanner
 
     public async Task<string> CatalogStampAsync(CancellationToken cancellation)
     {
+        await using var use = await Session.Connection.UseAsync(SessionUse.Control, cancellation);
         await using var query = new Npgsql.NpgsqlCommand(CatalogStamp, Session.Sql);
         return $"{await query.ExecuteScalarAsync(cancellation)}";
     }

@@ -9,6 +9,9 @@ internal static class JournalProperties
     /// <summary>Marks a position and a state in the offsets topic as those of the topics' target.</summary>
     public const string PositionMember = "journal";
 
+    /// <summary>The capture's own session, one for its watches, and one that reads tables.</summary>
+    public const int MinSourceConnections = 3;
+
     public static readonly SettingList All = new();
 
     public static readonly StringSetting Topic = new(All, "journal.topic", "",
@@ -32,6 +35,10 @@ internal static class JournalProperties
 
     public static readonly LongSetting MaxSourceLogBytes = new(All, "journal.source.wal.max.bytes", 0,
         "The retained WAL at which the capture gives up its slot; 0 for no limit");
+
+    public static readonly IntSetting MaxSourceConnections = new(All, "journal.source.connections.max", 0,
+        "How many connections a capture and its readers may have to PostgreSQL, apart from WAL senders; at least 3, "
+        + "or 0 for no limit", ConfigRule.AtLeast(0));
 
     public static readonly LongSetting CopyRate = new(All, "journal.copy.rows.per.second", 0,
         "How many rows each target's copy may read from the source in a second; 0 for no limit", ConfigRule.AtLeast(0));

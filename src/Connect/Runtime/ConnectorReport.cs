@@ -155,6 +155,10 @@ public sealed record SourceReport(string Position, long LagBytes, double LagSeco
 
     /// <summary>The age of the oldest transaction in <see cref="PinnedBy"/>; 0 if there is none.</summary>
     public double PinnedSeconds { get; init; }
+
+    /// <inheritdoc cref="RetainedLog.Load"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public SourceLoad? Load { get; init; }
 }
 
 /// <param name="Topic">The topic's name.</param>

@@ -90,4 +90,7 @@ public sealed record RetainedLog(string Holder, long Bytes, string State)
 
     /// <summary>Age of the oldest transaction in <see cref="PinnedBy"/>; 0 if there are none.</summary>
     public double PinnedSeconds { get; init; }
+
+    /// <summary>What else the connector holds in the database; null unless it is a pipeline's.</summary>
+    public SourceLoad? Load { get; init; }
 }

@@ -101,6 +101,12 @@ public abstract record PipelineOptions
         Possible = "at least 100 rows per second, or 0 for no limit", CaptureProperty = "journal.copy.rows.per.second")]
     public long? MaxCopyRate { get; init; }
 
+    [Option(28, "How many connections the source gets, apart from those for replication; 0, the default, for no limit.",
+        Value = "N", Label = "Connections to the source", Example = "no limit",
+        Min = JournalProperties.MinSourceConnections, Max = int.MaxValue, Possible = "at least 3, or 0 for no limit",
+        CaptureProperty = "journal.source.connections.max")]
+    public int? MaxSourceConnections { get; init; }
+
     [Option(11, "When the source's log lacks changes: stop, which is the default, or copy the tables again.",
         Choices = $"{Stop}|{Resync}", Label = "Copy again when the source has lost its log", InSql = true,
         CaptureProperty = "gap.policy")]

@@ -63,6 +63,9 @@ internal static class SourceProperties
             throw new ConnectorException(
                 "--max-source-wal has no effect: this source does not keep its log for a pipeline",
                 "remove the option");
+        if (options.MaxSourceConnections > 0 && !scheme.LimitsConnections)
+            throw new ConnectorException("--max-source-connections has no effect on this source",
+                "remove the option. A lower --jobs takes fewer connections");
         if (options.SetReplicaIdentity == true && !scheme.OmitsUnchangedValues)
             throw new ConnectorException(
                 "--set-replica-identity has no effect: this source has no replica identities", "remove the option");

@@ -40,6 +40,9 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     /// <summary>Whether the log lacks DDL, whose place a trigger can mark.</summary>
     internal virtual bool HasEventTriggers => false;
 
+    /// <summary>Whether its sessions keep to --max-source-connections.</summary>
+    internal virtual bool LimitsConnections => false;
+
     /// <summary>Whether the names of tables and topics have the database before the schema.</summary>
     internal virtual bool NamesDatabase => false;
 
@@ -80,6 +83,10 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     /// <summary>Connects for a target that copies the views, routines and other objects.</summary>
     internal virtual Task<ICatalogSession> OpenCatalogAsync(ConnectorConfig capture, CancellationToken cancellation) =>
         throw new NotSupportedException();
+
+    /// <summary>The same for single queries that leave nothing behind, so that they can share a connection.</summary>
+    internal virtual Task<ICatalogSession> WatchCatalogAsync(ConnectorConfig capture, CancellationToken cancellation) =>
+        OpenCatalogAsync(capture, cancellation);
 
     /// <summary>The values of a type that only a relational copy of the definitions can hold; null for none.</summary>
     internal virtual string? SpecialValuesOf(DataType type) => null;

@@ -55,6 +55,7 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
                 EstimatedRows = isCopying ? estimate : null,
                 EstimatedEnd = state == Copying ? EndOf(Run.CopyBeganAtMs, nowMs, rows, estimate) : null,
                 RetainedWalBytes = source.Source is { Slot.Length: > 0 } slot ? slot.RetainedWalBytes : null,
+                SourceLoad = source.Source?.Load,
                 VerifiedAt = TimeOf(Run.VerifiedAtMs),
                 Snapshot = !Run.HasCopied ? null
                     : copied.Count > 0 ? NameList.Of(copied.ConvertAll(it => it.Name)) : source.Snapshot,

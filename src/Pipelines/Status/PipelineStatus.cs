@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
 using Millrace.Base.Config;
 using Millrace.Connect;
+using Millrace.Connect.Runtime;
 
 namespace Millrace.Pipelines.Status;
 
@@ -32,6 +33,10 @@ public sealed record PipelineStatus(string Name, string State, string Source, st
 
     /// <summary>The WAL that the source retains for the pipeline; null if it retains none, or is not reached.</summary>
     public long? RetainedWalBytes { get; init; }
+
+    /// <summary>Null if the source does not count its sessions, or is not reached.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public SourceLoad? SourceLoad { get; init; }
 
     /// <summary>The end of the last comparison in the background.</summary>
     public DateTimeOffset? VerifiedAt { get; init; }

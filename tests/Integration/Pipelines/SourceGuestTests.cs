@@ -1,3 +1,4 @@
+using Millrace.Integration.Commands;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Migrations;
 using Millrace.Integration.Restoring;
@@ -40,19 +41,22 @@ public sealed class SourceGuestTests(PipelineServers servers) : IClassFixture<Pi
         await _pipeline.UntilEqualAsync();
     }
 
-    [Fact]
-    public async Task OtherTablesFlowWhileACopyWaitsForItsSnapshot()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task OtherTablesFlowWhileACopyWaitsForItsSnapshot(bool isCreated)
     {
-        await _pipeline.ReplicateAsync();
+        const string Creation = "CREATE TABLE added (id int PRIMARY KEY); INSERT INTO added VALUES (1), (2), (3)";
+        await OwnerRunsAsync(isCreated ? "SELECT" : Creation);
+        await _pipeline.ReplicateAsync(isCreated ? [] : ["--exclude", "added"]);
         await using (var writer = await _postgres.HoldAsync("postgres", "BEGIN; SELECT txid_current()"))
         {
-            await OwnerRunsAsync("CREATE TABLE added (id int PRIMARY KEY); INSERT INTO added VALUES (1), (2), (3)");
+            await (isCreated ? OwnerRunsAsync(Creation) : _pipeline.CommandAsync(0, "alter", "--include", "added"));
             await _pipeline.UntilStatusAsync($"(process {writer.ProcessID}");
 
             await OwnerRunsAsync("INSERT INTO t VALUES (4); DELETE FROM added WHERE id = 1");
 
-            await _pipeline.UntilAsync(
-                async _ => await _pipeline.Target.LinesAsync("SELECT max(id) FROM t") is ["4"], () => "the new row");
+            await UntilTargetHasAsync("SELECT max(id) FROM t", "4");
             await Poll.Until(() => Librdkafka.Read(_server.Bootstrap, $"{_name}.public.t").Count == 4, () => "events");
         }
         await _pipeline.UntilEqualAsync();
@@ -86,7 +90,7 @@ public sealed class SourceGuestTests(PipelineServers servers) : IClassFixture<Pi
         var refusal = await _server.RunAsync(2, "replicate", $"postgresql://app@127.0.0.1:{standby.Port}/postgres",
             _pipeline.TargetUrl, "--exclude", "absent");
 
-        Assert.StartsWith("error: this server is a standby, and the connector needs the primary", refusal);
+        Assert.StartsWith("this server is a standby, and the connector needs the primary", refusal);
         Assert.DoesNotContain("CREATE PUBLICATION", refusal);
     }
 
@@ -107,16 +111,99 @@ public sealed class SourceGuestTests(PipelineServers servers) : IClassFixture<Pi
         Assert.DoesNotContain("more of this kind", json);
     }
 
+    /// <summary>PostgreSQL refuses any session beyond the limit. Other clients of the role take a part of it.</summary>
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(10, true, Explicit = true)]
+    public async Task AWholeMoveWorksWithinTheRolesConnectionLimit(int limit, bool hasOtherClient)
+    {
+        await _pipeline.Source.RunAsync($"ALTER ROLE {_name} CONNECTION LIMIT {limit}");
+        await OwnerRunsAsync("CREATE VIEW first AS TABLE t" + string.Concat(Enumerable.Range(0, 8).Select(
+            n => $"; CREATE TABLE t{n} (id int PRIMARY KEY); INSERT INTO t{n} SELECT generate_series(1, 1000)")));
+        await using (var other = new Npgsql.NpgsqlConnection(
+            $"Host=127.0.0.1;Port={_postgres.Port};Username={_name};Pooling=false"))
+        {
+            if (hasOtherClient)
+                await other.OpenAsync(TestContext.Current.CancellationToken);
+            await _pipeline.ReplicateAsync("--max-copy-rate", "3000", "--jobs", "8");
+        }
+        await _pipeline.UntilEqualAsync();
+        Assert.DoesNotContain("too many", await _pipeline.UntilStatusAsync($"\"max_connections\":{limit}"));
+        await UntilSessionsAsync("count(*) = 3", "true");
+
+        await _pipeline.Source.RunAsync($"SELECT pg_terminate_backend(pid) {Sessions}");
+        await OwnerRunsAsync("CREATE TABLE added (id int PRIMARY KEY); INSERT INTO added VALUES (1); "
+            + "ALTER TABLE t0 ALTER id TYPE bigint USING id * 2; CREATE VIEW second AS TABLE t");
+        await _pipeline.UntilEqualAsync();
+        await _server.Kill();
+        await _pipeline.Target.RunAsync("DELETE FROM t1 WHERE id = 7");
+        await _server.StartAgain();
+        await _pipeline.UntilStatusAsync($"\"max_connections\":{limit}");
+        await _pipeline.CommandAsync(0, "verify", "--repair");
+        await _pipeline.UntilEqualAsync();
+        await _pipeline.CommandAsync(0, "cutover", "--accept", _name);
+
+        await _pipeline.CommandAsync(0, "delete");
+        await UntilSessionsAsync("count(*) = 0", "true");
+    }
+
+    [Fact]
+    public async Task TheOptionLimitsTheConnectionsOfACopyAndTheStatusShowsThem()
+    {
+        await OwnerRunsAsync("CREATE TABLE u (LIKE t INCLUDING ALL); "
+            + "INSERT INTO u SELECT generate_series(1, 15000), repeat('x', 999)");
+        await BeginSlowCopyAsync(maxConnections: 3);
+        await UntilStatusLineAsync("connections to the source: 3 of 3, and 2 for replication\nsnapshot held");
+        await UntilSessionsAsync("count(*) = 3", "backend_type = 'client backend'");
+        await UntilSessionsAsync("count(*) = 2", "backend_type = 'walsender'");
+
+        await OwnerRunsAsync("SET lock_timeout = '1s'; TRUNCATE t, u; INSERT INTO u VALUES (1)");
+        await _pipeline.CommandAsync(2, "alter", "--max-source-connections", "2");
+        await _pipeline.CommandAsync(0, "alter", "--max-copy-rate", "0");
+
+        await _pipeline.UntilEqualAsync();
+        await UntilStatusLineAsync("connections to the source: 2 of 3, and 1 for replication");
+        await UntilSessionsAsync("count(*) = 3", "true");
+
+        async Task UntilStatusLineAsync(string line)
+        {
+            var text = "";
+            await Poll.Until(async () =>
+            {
+                (_, text, _) = await InProcess.Try("", "pipeline", "status", _name, "--http", _server.Http);
+                return text.Contains(line, StringComparison.Ordinal);
+            }, () => text);
+        }
+    }
+
+    [Fact]
+    public async Task ALimitThatCannotBeKeptIsRefused()
+    {
+        await _pipeline.Source.RunAsync($"ALTER ROLE {_name} CONNECTION LIMIT 2");
+        Assert.Contains(
+            "CONNECTION LIMIT 3;", await _server.RunAsync(2, "replicate", _pipeline.SourceUrl, _pipeline.TargetUrl));
+        Assert.Contains("--max-source-connections has no effect", await _server.RunAsync(2, "replicate",
+            $"mysql://app@127.0.0.1:{_postgres.Port}/shop", _pipeline.TargetUrl, "--max-source-connections", "3"));
+    }
+
     /// <summary>The rows do not fit in the sockets' buffers, so the read keeps its session and its lock.</summary>
-    private async Task BeginSlowCopyAsync()
+    private async Task BeginSlowCopyAsync(int maxConnections = 0)
     {
         await OwnerRunsAsync("INSERT INTO t SELECT generate_series(4, 15000), repeat('x', 999)");
-        await _pipeline.SendAsync(HttpMethod.Post, "pipelines",
-            new { source = _pipeline.SourceUrl, target = _pipeline.TargetUrl, max_copy_rate = 100 });
+        await _pipeline.SendAsync(HttpMethod.Post, "pipelines", new
+        {
+            source = _pipeline.SourceUrl,
+            target = _pipeline.TargetUrl,
+            max_copy_rate = 100,
+            max_source_connections = maxConnections,
+        });
         await UntilSessionsAsync("count(*) > 0", "wait_event = 'ClientWrite'");
     }
 
     private Task OwnerRunsAsync(string sql) => _pipeline.Source.RunAsync($"SET ROLE {_name}; {sql}; RESET ROLE");
+
+    private Task<string> UntilTargetHasAsync(string query, string value) => _pipeline.UntilAsync(
+        async _ => (await _pipeline.Target.LinesAsync(query)).SequenceEqual([value]), () => $"{query}: {value}");
 
     private async Task UntilSessionsAsync(string goal, string filter)
     {

@@ -49,6 +49,10 @@ internal abstract class ObjectReader(Database target, SourceScheme source, Conne
     public Task<ICatalogSession> OpenSourceAsync(CancellationToken cancellation) =>
         source.OpenCatalogAsync(capture, cancellation);
 
+    /// <summary>Connects for fingerprints. That session may stay open during <see cref="ReadAsync"/>.</summary>
+    public Task<ICatalogSession> WatchSourceAsync(CancellationToken cancellation) =>
+        source.WatchCatalogAsync(capture, cancellation);
+
     /// <summary>Changes with the objects that a pipeline follows. Empty if the source has only tables.</summary>
     public abstract Task<string> FingerprintAsync(ICatalogSession session, CancellationToken cancellation);
 

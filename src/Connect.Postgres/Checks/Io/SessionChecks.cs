@@ -47,13 +47,16 @@ internal sealed class SessionChecks(NpgsqlConnection sql, ConnectorConfig config
             + (HasHeartbeatAction ? 1 : 0) + (config[MigrationProperties.Provide] ? 1 : 0);
 
         // Two more: older servers count the replication connection, and an incremental snapshot has its own.
-        if (!reader.IsDBNull(0) && reader.GetInt32(0) is var limit && limit < needed + 2)
+        var wanted = needed + 2;
+        if (_endpoint.HasJournal)
+            needed = wanted = JournalProperties.MinSourceConnections;
+        if (!reader.IsDBNull(0) && reader.GetInt32(0) is var limit && limit < wanted)
         {
             var holder = limit == reader.GetInt32(1) ? $"ROLE {PostgresEndpoint.Quoted(_endpoint.User)}"
                 : $"DATABASE {PostgresEndpoint.Quoted(_endpoint.Database)}";
             found.Add(new Finding("connection_limit",
-                $"user {_endpoint.User} may open {limit} connections, and the connector uses up to {needed + 2}",
-                $"ALTER {holder} CONNECTION LIMIT {needed + 2};")
+                $"user {_endpoint.User} may open {limit} connections, and the connector uses up to {wanted}",
+                $"ALTER {holder} CONNECTION LIMIT {wanted};")
             {
                 Severity = limit < needed ? Severity.Wait : Severity.Hint,
             });

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Diagnostics;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
@@ -30,36 +31,44 @@ internal sealed class MigrationWatch(
 
     public async Task RunAsync(TableMigrations migrations, CancellationToken cancellation)
     {
-        await using var sql = await SqlSession.OpenAsync(endpoint, applicationName, 60, cancellation);
-        var catalog = new Definitions(sql, filter);
+        await using var session = new WatchSession(endpoint, applicationName, timeoutSeconds: 60);
         while (true)
         {
-            var begun = Stopwatch.GetTimestamp();
-            var visible = await VisibleAsync(sql, cancellation);
+            var visible = await VisibleAsync(session, cancellation);
             var (round, known) = (migrations.BeginRound(), migrations.Tables);
-            var captured = await catalog.CapturedAsync(null, cancellation);
-            var fingerprints = await catalog.FingerprintsAsync([.. captured.Select(it => it.Oid)], cancellation);
-            var pause = Math.Clamp(
-                Stopwatch.GetElapsedTime(begun).Ticks * BackoffFactor, Interval.Ticks, MaxInterval.Ticks);
-            var changed = await catalog.ReadableAsync([.. captured.Where(it => !known.TryGetValue(it.Oid, out var was)
-                || was.Fingerprint != fingerprints.GetValueOrDefault(it.Oid, "")
-                || (was.IsLoose && !migrations.IsReading))], cancellation);
-            round.Gone.AddRange(known.Keys.Except(captured.Select(table => table.Oid)));
-            if (changed.Count + round.Gone.Count > 0 && await TryWriteAsync(catalog, changed, round, cancellation))
+            var (changed, pause) = await session.GetAsync(
+                sql => CompareAsync(new(sql, filter), migrations, known, round, cancellation), cancellation);
+            if (changed.Count + round.Gone.Count > 0 && await session.GetAsync(
+                sql => TryWriteAsync(new(sql, filter), changed, round, cancellation), cancellation))
                 await round.Done.Task.WaitAsync(cancellation);
-            await Task.Delay(TimeSpan.FromTicks(pause), cancellation);
+            await Task.Delay(pause, cancellation);
             var isSettled = changed.Count + round.Gone.Count == 0 && !known.Values.Any(table => table.IsLoose);
             for (var skipped = 0; isSettled && skipped < MaxSkippedRounds && ReferenceEquals(known, migrations.Tables)
-                && await VisibleAsync(sql, cancellation) == visible; skipped++)
+                && await VisibleAsync(session, cancellation) == visible; skipped++)
                 await Task.Delay(Interval, cancellation);
         }
     }
 
     /// <summary>The catalog stays as it is for as long as queries see the same transactions.</summary>
-    private static async Task<string?> VisibleAsync(NpgsqlConnection sql, CancellationToken cancellation)
+    private static async Task<string?> VisibleAsync(WatchSession session, CancellationToken cancellation) =>
+        (string?)await session.ScalarAsync($"SELECT {TransactionSnapshot.Sql}", cancellation);
+
+    /// <summary>Notes the tables that are gone. Returns the changed ones, and the pause before the next round.
+    /// </summary>
+    private static async Task<(List<TableDescription> Changed, TimeSpan Pause)> CompareAsync(
+        Definitions catalog, TableMigrations migrations, ImmutableDictionary<uint, TrackedTable> known,
+        WatchRound round, CancellationToken cancellation)
     {
-        await using var command = new NpgsqlCommand($"SELECT {TransactionSnapshot.Sql}", sql);
-        return (string?)await command.ExecuteScalarAsync(cancellation);
+        var begun = Stopwatch.GetTimestamp();
+        var captured = await catalog.CapturedAsync(null, cancellation);
+        var fingerprints = await catalog.FingerprintsAsync([.. captured.Select(it => it.Oid)], cancellation);
+        var pause = Math.Clamp(
+            Stopwatch.GetElapsedTime(begun).Ticks * BackoffFactor, Interval.Ticks, MaxInterval.Ticks);
+        var changed = await catalog.ReadableAsync([.. captured.Where(it => !known.TryGetValue(it.Oid, out var was)
+            || was.Fingerprint != fingerprints.GetValueOrDefault(it.Oid, "")
+            || (was.IsLoose && !migrations.IsReading))], cancellation);
+        round.Gone.AddRange(known.Keys.Except(captured.Select(table => table.Oid)));
+        return (changed, TimeSpan.FromTicks(pause));
     }
 
     /// <summary>Returns false if a table is locked or has just changed, so that the next round has to try again.

@@ -8,7 +8,7 @@ namespace Millrace.Connect.Postgres.Replication.Io;
 /// Samples the end of the WAL for a journal's marks. An asynchronous commit is visible before it is flushed, so the end
 /// is where the server inserts. Owned by one task.
 /// </summary>
-internal sealed class WalEnds(NpgsqlConnection sql)
+internal sealed class WalEnds
 {
     /// <summary>Selects where the server inserts, what it has flushed, and the size of a page.</summary>
     public const string Sql = """
@@ -33,10 +33,10 @@ internal sealed class WalEnds(NpgsqlConnection sql)
         return inPage <= PageHeaderBytes ? new Lsn(inserted.Value - inPage) : inserted;
     }
 
-    public async Task<LogSample> NextAsync(CancellationToken cancellation)
+    public async Task<LogSample> NextAsync(NpgsqlConnection sql, CancellationToken cancellation)
     {
         var askedAtMs = LogSample.NowMs;
-        var (end, flushed) = await ReadAsync(cancellation);
+        var (end, flushed) = await ReadAsync(sql, cancellation);
 
         // What no commit follows may stay in memory for long, where the stream cannot read it. A transaction that only
         // takes an ID makes the server flush it.
@@ -49,7 +49,7 @@ internal sealed class WalEnds(NpgsqlConnection sql)
         return new LogSample(new LsnPosition(end), askedAtMs);
     }
 
-    private async Task<(Lsn End, Lsn Flushed)> ReadAsync(CancellationToken cancellation)
+    private static async Task<(Lsn End, Lsn Flushed)> ReadAsync(NpgsqlConnection sql, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand(Sql, sql);
         await using var row = await command.ExecuteReaderAsync(cancellation);

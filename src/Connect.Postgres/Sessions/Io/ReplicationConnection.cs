@@ -28,6 +28,7 @@ internal sealed class ReplicationConnection : IAsyncDisposable
     private readonly Socket _socket;
     private Stream _stream;
     private WireBuffer _input;
+    private SessionPermit? _permit;
 
     private ReplicationConnection(Socket socket, PostgresEndpoint endpoint)
     {
@@ -82,11 +83,21 @@ internal sealed class ReplicationConnection : IAsyncDisposable
 
     public X509Certificate2? ServerCertificate => (_stream as SslStream)?.RemoteCertificate as X509Certificate2;
 
-    /// <summary>
-    /// Connects, to the primary if there is a host list. Tries the password normalized by <see cref="SaslPrep"/> first,
-    /// then the original.
-    /// </summary>
+    /// <summary>Connects, to the primary if there is a host list.</summary>
     public static async Task<ReplicationConnection> OpenAsync(
+        PostgresEndpoint endpoint, string applicationName, CancellationToken cancellation)
+    {
+        // A WAL sender's permit does not cover the plain sessions that look for the primary.
+        var admitted = endpoint.Replicates
+            ? endpoint with { Use = SessionUse.Control } : endpoint with { Budget = null };
+        var (connection, permit) = await SessionBudget.AdmitAsync(
+            endpoint, applicationName, () => LogInAsync(admitted, applicationName, cancellation), cancellation);
+        connection._permit = permit;
+        return connection;
+    }
+
+    /// <summary>Tries the password normalized by <see cref="SaslPrep"/> first, then the original.</summary>
+    private static async Task<ReplicationConnection> LogInAsync(
         PostgresEndpoint endpoint, string applicationName, CancellationToken cancellation)
     {
         endpoint = await PrimaryServer.FindAsync(await endpoint.ForLoginAsync(cancellation), cancellation);
@@ -238,6 +249,7 @@ internal sealed class ReplicationConnection : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        using var permit = _permit;
         await _stream.DisposeAsync();
         _socket.Dispose();
     }

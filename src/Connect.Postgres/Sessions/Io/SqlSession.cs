@@ -1,3 +1,4 @@
+using System.Data;
 using System.Net.Sockets;
 using Millrace.Base;
 using Millrace.Base.Config;
@@ -30,15 +31,10 @@ internal static class SqlSession
     {
         try
         {
-            var server = await PrimaryServer.FindAsync(await endpoint.ForLoginAsync(cancellation), cancellation);
-
-            // Npgsql cannot bind to every kind of certificate, and would then log in without binding. So a bound login
-            // of our own proves that the certificate is the server's, and Npgsql accepts only that certificate.
-            var pinned = server.Authentication.RequiresBinding ? await ProbeAsync(server, cancellation) : null;
-            if (pinned is not null && !server.VerifiesServer)
-                server = server with { SslMode = "require", SslRootCertificate = "" };
-            connection.SslClientAuthenticationOptionsCallback = tls => PostgresTls.Configure(tls, server, pinned);
-            await LogInAsync(connection, server, s => s.NpgsqlSettings(applicationName, timeoutSeconds), cancellation);
+            var (_, permit) = await SessionBudget.AdmitAsync(endpoint with { Replicates = false }, applicationName,
+                () => EnterAsync(connection, endpoint, applicationName, timeoutSeconds, cancellation), cancellation);
+            if (permit is not null)
+                ReleaseAtClose(connection, permit);
             if (endpoint.IsProbe)
                 return;
             await SessionSettings.ApplyAsync(connection.PostgreSqlVersion.Major, EncodingName(connection), async sql =>
@@ -46,6 +42,8 @@ internal static class SqlSession
                 await using var command = new NpgsqlCommand(sql, connection);
                 return await command.ExecuteScalarAsync(cancellation) as string;
             });
+            if (SessionBudget.Of(endpoint) is { } budget)
+                await budget.ReadLimitAsync(connection, cancellation);
         }
         catch (Exception e)
         {
@@ -79,6 +77,35 @@ internal static class SqlSession
 
     private static string EncodingName(NpgsqlConnection connection) =>
         connection.PostgresParameters.GetValueOrDefault("server_encoding", "UTF8");
+
+    /// <summary>Npgsql also reports a connection that breaks or is disposed as closed.</summary>
+    private static void ReleaseAtClose(NpgsqlConnection connection, SessionPermit permit)
+    {
+        connection.StateChange += Release;
+
+        void Release(object sender, StateChangeEventArgs change)
+        {
+            connection.StateChange -= Release;
+            permit.Dispose();
+        }
+    }
+
+    /// <summary>Finds the server and logs in. Its probes come one after the other, so one permit covers all.</summary>
+    private static async Task<NpgsqlConnection> EnterAsync(NpgsqlConnection connection, PostgresEndpoint endpoint,
+        string applicationName, int timeoutSeconds, CancellationToken cancellation)
+    {
+        var login = await endpoint.ForLoginAsync(cancellation);
+        var server = await PrimaryServer.FindAsync(login with { Budget = null }, cancellation);
+
+        // Npgsql cannot bind to every kind of certificate, and would then log in without binding. So a bound login
+        // of our own proves that the certificate is the server's, and Npgsql accepts only that certificate.
+        var pinned = server.Authentication.RequiresBinding ? await ProbeAsync(server, cancellation) : null;
+        if (pinned is not null && !server.VerifiesServer)
+            server = server with { SslMode = "require", SslRootCertificate = "" };
+        connection.SslClientAuthenticationOptionsCallback = tls => PostgresTls.Configure(tls, server, pinned);
+        await LogInAsync(connection, server, s => s.NpgsqlSettings(applicationName, timeoutSeconds), cancellation);
+        return connection;
+    }
 
     /// <summary>Logs in with the password normalized by <see cref="SaslPrep"/>, then with the original.</summary>
     private static async Task LogInAsync(NpgsqlConnection connection, PostgresEndpoint server,

@@ -52,7 +52,7 @@ internal sealed class ChunkReader(SnapshotContext context) : IAsyncDisposable
     /// <summary>Returns all tables of the database, because one that is not captured now may have been.</summary>
     public async Task<List<TableNames>> ReadNamesAsync(CancellationToken cancellation)
     {
-        await _session.OpenAsync(cancellation);
+        await using var use = await _session.Connection.UseAsync(SessionUse.Control, cancellation);
         return (await new Catalog(_session.Sql).NamesAsync(null, cancellation))
             .ConvertAll(t => new TableNames(t.Schema, t.Name, context.Schemas.TopicOf(t.Schema, t.Name), ""));
     }

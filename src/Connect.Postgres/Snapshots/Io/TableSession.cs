@@ -40,17 +40,12 @@ internal sealed class TableSession(
             ({TableAccess.PoliciesSql("c.oid")}), has_table_privilege(c.oid, 'SELECT'))
         """;
 
-    private bool _isOpen;
     private (string Version, TableRead Read)? _last;
 
-    public NpgsqlConnection Sql { get; } = new();
+    public IntermittentSession Connection { get; } = new(endpoint, applicationName);
 
-    public async Task OpenAsync(CancellationToken cancellation)
-    {
-        if (!_isOpen)
-            await SqlSession.OpenAsync(Sql, endpoint, applicationName, 0, cancellation);
-        _isOpen = true;
-    }
+    /// <summary>Open during a read, and during a use of <see cref="Connection"/>.</summary>
+    public NpgsqlConnection Sql => Connection.Sql;
 
     /// <summary>Runs <paramref name="read"/> in a transaction; null if there is no such table, or it is not captured.
     /// </summary>
@@ -62,6 +57,7 @@ internal sealed class TableSession(
     public async Task<T?> ReadAsync<T>(
         string name, string? select, Func<TableView, Task<T>> read, CancellationToken cancellation) where T : class
     {
+        await using var use = await Connection.UseAsync(SessionUse.Read, cancellation);
         try
         {
             TableView? view = null;
@@ -90,6 +86,7 @@ internal sealed class TableSession(
     /// <summary>Returns the current transaction snapshot and an LSN after every commit that it sees.</summary>
     public async Task<(TransactionSnapshot Seen, Lsn High)> PositionAsync(CancellationToken cancellation)
     {
+        await using var use = await Connection.UseAsync(SessionUse.Control, cancellation);
         await using var command = new NpgsqlCommand($"SELECT {PositionSql}", Sql);
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         await reader.ReadAsync(cancellation);
@@ -100,7 +97,7 @@ internal sealed class TableSession(
     public Task CopyAsync(string query, Action<Memory<byte>> take, CancellationToken cancellation) =>
         CopyQuery.ReadAsync(Sql, query, take, cancellation);
 
-    public ValueTask DisposeAsync() => Sql.DisposeAsync();
+    public ValueTask DisposeAsync() => Connection.DisposeAsync();
 
     private static (TransactionSnapshot Seen, Lsn High) PositionOf(NpgsqlDataReader reader)
     {
@@ -112,7 +109,6 @@ internal sealed class TableSession(
     private async Task<(TableDescription Table, TableAccess Access)?> FindAsync(
         string table, CancellationToken cancellation)
     {
-        await OpenAsync(cancellation);
         await using var command = new NpgsqlCommand("""
             SELECT c.oid, n.nspname, c.relname, c.relkind::text, has_schema_privilege(n.oid, 'USAGE') IS TRUE,
                    has_table_privilege(c.oid, 'SELECT') IS TRUE, has_any_column_privilege(c.oid, 'SELECT') IS TRUE

@@ -36,6 +36,12 @@ internal static class PipelineText
             text.WriteLine($"estimated end: {end:u}");
         if (status.RetainedWalBytes is { } bytes)
             text.WriteLine($"WAL retained in the source: {TextTable.Size(bytes)}");
+        if (status.SourceLoad is { } load)
+            text.WriteLine($"connections to the source: {load.Connections}"
+                + (load.MaxConnections is { } max ? $" of {max}" : "")
+                + $", and {load.ReplicationConnections} for replication");
+        if (status.SourceLoad?.SnapshotSeconds is { } seconds)
+            text.WriteLine($"snapshot held in the source: {seconds} s");
         if (status.VerifiedAt is { } verified)
             text.WriteLine($"last compared: {verified:u}");
         WriteFindings(status, text);
