@@ -7,15 +7,15 @@ using Millrace.Connect.Postgres.Sessions.Io;
 
 namespace Millrace.Connect.Postgres.Copying;
 
-/// <summary>
-/// The snapshot of a view, in a transaction that locks no table. A migration that waits for one of the view's reads
-/// makes the application wait too, so the view ends after a few seconds of that.
-/// </summary>
+/// <summary>The snapshot of a view, in a transaction that locks no table.</summary>
 internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<Notice> log) : IAsyncDisposable
 {
     private const string Begin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;";
-    private const int MaxBlockedChecks = 5;
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Under a lower limit, the snapshots of several views could leave no connection for their reads.
+    /// </summary>
+    private const int MinLimitForPlainHolder = 8;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(5);
 
@@ -23,20 +23,22 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
     private readonly CancellationTokenSource _stop = new();
     private ReplicationConnection? _holder;
     private Task _watching = Task.CompletedTask;
-    private volatile string? _whyEnded;
+    private volatile bool _awaitsTransactions;
 
     public LsnPosition Position { get; private set; } = new(default(Lsn));
 
     /// <summary>Starts a transaction that sees the snapshot.</summary>
     public string BeginSql { get; private set; } = "";
 
-    /// <summary>Why the view has ended its own sessions; null if it has not.</summary>
-    public string? WhyEnded => _whyEnded;
+    public bool AwaitsTransactions => _awaitsTransactions;
+
+    public LockWatch Locks { get; } = new(id, log);
 
     /// <summary>Must precede the logins of the view's workers, which count as abandoned without it.</summary>
-    public async Task ConnectAsync(CancellationToken cancellation)
+    public async Task ConnectAsync(SessionUse use, CancellationToken cancellation)
     {
-        _holder = await ReplicationConnection.OpenAsync(_plain, ViewSessions.NameOf(id), cancellation);
+        _holder = await TryOpenSenderAsync(use, cancellation)
+            ?? await ReplicationConnection.OpenAsync(_plain with { Use = use }, ViewSessions.NameOf(id), cancellation);
         await _holder.QueryAsync(ViewSessions.IdleLimit, cancellation);
     }
 
@@ -44,9 +46,11 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
     public async Task TakeAsync(bool hasPosition, CancellationToken cancellation)
     {
         var holder = _holder ?? throw new InvalidOperationException("the view is not connected");
+        _awaitsTransactions = hasPosition;
         var lacksSlot = hasPosition && !await TryImportAsync(holder, cancellation);
         if (lacksSlot)
             await AwaitRunningAsync(holder, cancellation);
+        _awaitsTransactions = false;
         if (lacksSlot || !hasPosition)
             await holder.QueryAsync(Begin, cancellation);
         var taken =
@@ -56,7 +60,7 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
         if (lacksSlot)
             Position = new LsnPosition(await EndOfWalAsync(holder, cancellation)) { Visible = visible };
         Position = Position with { TransactionId = visible.Next };
-        _watching = WatchAsync(holder, _stop.Token);
+        _watching = Locks.RunAsync(holder, _stop.Token);
     }
 
     /// <summary>Ends the view's sessions from a new one, because the server may not notice that theirs are closed.
@@ -122,6 +126,7 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
             await sender.QueryAsync(ViewSessions.IdleLimit, cancellation);
             var created = (await sender.QueryAsync(
                 $"CREATE_REPLICATION_SLOT {slot} TEMPORARY LOGICAL pgoutput EXPORT_SNAPSHOT", cancellation))[0];
+            _awaitsTransactions = false;
             Position = new LsnPosition(Lsn.Parse(created[1] ?? "")).On(opening.Server);
             await holder.QueryAsync(BeginIn(created[2]), cancellation);
             await sender.QueryAsync($"DROP_REPLICATION_SLOT {slot}", cancellation);
@@ -133,22 +138,21 @@ internal sealed class HeldSnapshot(PostgresEndpoint endpoint, string id, Action<
         }
     }
 
-    /// <summary>Its queries also keep the transaction within <see cref="ViewSessions.IdleLimit"/>.</summary>
-    private async Task WatchAsync(ReplicationConnection holder, CancellationToken cancellation)
+    /// <summary>A WAL sender runs SQL too, and needs no ordinary connection. Null if none is wanted or granted.
+    /// </summary>
+    private async Task<ReplicationConnection?> TryOpenSenderAsync(SessionUse use, CancellationToken cancellation)
     {
-        string?[] before = [];
-        for (var checks = 0; checks < MaxBlockedChecks;)
+        if (SessionBudget.LimitOf(endpoint) is not < MinLimitForPlainHolder)
+            return null;
+        try
         {
-            await Task.Delay(CheckInterval, cancellation);
-            var blocked = await holder.QueryAsync(ViewSessions.BlockedSql(id), cancellation) is [_, var row] ? row : [];
-            checks = blocked.Length > 0 && blocked.SequenceEqual(before) ? checks + 1 : 0;
-            before = blocked;
+            return await ReplicationConnection.OpenAsync(
+                endpoint with { Use = use }, ViewSessions.NameOf(id), cancellation);
         }
-        var why = $"the copy was interrupted, because process {before[0]} of the source waited for its lock on "
-            + before[1];
-        _whyEnded = why;
-        log(why);
-        await EndSessionsAsync(cancellation);
+        catch (PostgresServerException e) when (e.SqlState is "53300" or "42501")
+        {
+            return null;
+        }
     }
 
     private async Task EndSessionsAsync(CancellationToken cancellation)

@@ -33,12 +33,14 @@ internal sealed class PostgresView : IRawCopyView, IBlockView
         _id = id;
         _log = log;
         _snapshot = new HeldSnapshot(context.Endpoint, id, log);
-        _catalog = new ViewCatalog(context, _snapshot, hasRows: readers > 0);
+        _catalog = new ViewCatalog(context, id, _snapshot, hasRows: readers > 0);
         _readers = [.. Enumerable.Range(0, readers).Select(_ => new ViewReader(context, id, _snapshot, _catalog))];
         _numbers = new ReaderNumbers(readers);
     }
 
     public LogPosition Position => _snapshot.Position;
+
+    public bool AwaitsTransactions => _snapshot.AwaitsTransactions;
 
     public IReadOnlyList<ViewTable> Tables => _catalog.Tables;
 
@@ -49,8 +51,8 @@ internal sealed class PostgresView : IRawCopyView, IBlockView
 
     public async Task OpenAsync(CancellationToken cancellation)
     {
-        await _snapshot.ConnectAsync(cancellation);
-        await _catalog.OpenAsync(ViewSessions.WorkerNameOf(_id), cancellation);
+        await _snapshot.ConnectAsync(_readers.Length > 0 ? SessionUse.Snapshot : SessionUse.Control, cancellation);
+        await _catalog.OpenAsync(cancellation);
     }
 
     public Task<bool> AgreesAsync(string? state, IReadOnlyCollection<string>? tables, CancellationToken cancellation) =>
@@ -180,8 +182,8 @@ internal sealed class PostgresView : IRawCopyView, IBlockView
         var reader = _readers[turn.Number];
         try
         {
-            var block = await ExplainedAsync(reader.CopyAsync(read, read.Query(columns, condition), cancellation));
-            for (; !block.IsEmpty; block = await ExplainedAsync(reader.NextAsync(cancellation)))
+            var blocks = new ResumedRead(reader, _snapshot.Locks, read, read.Query(columns, condition));
+            while (await ExplainedAsync(blocks.NextAsync(cancellation)) is { IsEmpty: false } block)
                 yield return block;
         }
         finally
@@ -193,14 +195,15 @@ internal sealed class PostgresView : IRawCopyView, IBlockView
     /// <summary>The target may use the same driver, and must not take the source's errors for its own.</summary>
     private async Task<T> ExplainedAsync<T>(Task<T> call)
     {
+        var interruptions = _snapshot.Locks.Interruptions;
         try
         {
             return await call;
         }
         catch (Exception e) when (e is PostgresServerException or Npgsql.NpgsqlException or IOException)
         {
-            throw new IOException(
-                _snapshot.WhyEnded ?? $"cannot read the source: {PostgresErrors.Describe(e, _context.Endpoint)}");
+            throw new IOException(_snapshot.Locks.ReasonSince(interruptions)
+                ?? $"cannot read the source: {PostgresErrors.Describe(e, _context.Endpoint)}");
         }
     }
 }

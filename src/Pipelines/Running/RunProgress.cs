@@ -57,6 +57,9 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
         }
     }
 
+    /// <summary>Whether other tables may be written beside the present step.</summary>
+    public bool IsStaging => Volatile.Read(ref _isStaging);
+
     public void Update(Func<RunReport, RunReport> change)
     {
         lock (_lock)
@@ -190,6 +193,14 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
         Await("rows to pass from the source to the target");
         _isStaging = true;
         return report with { CopyBeganAtMs = NowMs, CopyPosition = position };
+    });
+
+    /// <summary>Keeps the present step until <see cref="EndStaging"/>, while other tables are written.</summary>
+    /// <param name="searched">The journal must keep what follows, in which the snapshot's place is searched.</param>
+    public void BeginSnapshotWait(JournalPosition searched) => Update(report =>
+    {
+        _isStaging = true;
+        return report with { CopyPosition = searched };
     });
 
     public void EndStaging()
