@@ -258,7 +258,7 @@ internal sealed class PipelineTarget(
         JournalTable table, string name, SinkRecord truncate, CancellationToken cancellation)
     {
         // The user may answer a stop by renaming or dropping the target's collection.
-        var verdict = context.Deletions.Decide(Removal.DroppedDefinition);
+        var verdict = context.Deletions.Decide(Removal.DroppedTable);
         var isMoot = verdict == Verdict.Ask && !await HasDocumentsAsync(name, cancellation);
         if (!isMoot && !await context.Kept.FollowsTruncateAsync(table, truncate.Raw, cancellation))
             return false;

@@ -1,6 +1,7 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
@@ -23,6 +24,9 @@ internal sealed record MigrationStep(string Sql)
 
     /// <summary>The data that it removes from the target; null if none.</summary>
     public string? Drops { get; init; }
+
+    /// <summary>The kinds of that data. Each needs the user's consent.</summary>
+    public IReadOnlyList<Removal> Removals { get; init; } = [Removal.UnfitRows];
 
     /// <summary>Whether it removes values that only the source's present rows bring back.</summary>
     public bool NeedsSourceRows { get; init; }

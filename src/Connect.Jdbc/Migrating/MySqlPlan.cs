@@ -2,6 +2,7 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.MySql;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Migrating;
@@ -44,18 +45,23 @@ internal sealed class MySqlPlan(Migration migration, TableName name, Table? exis
     }
 
     protected override IEnumerable<MigrationStep> Drop() =>
-        [new($"DROP TABLE {Dialect.Quote(Name)}") { Drops = "the table" }];
+        [new($"DROP TABLE {Dialect.Quote(Name)}") { Drops = "the table", Removals = [Removal.DroppedTable] }];
 
     protected override IEnumerable<MigrationStep> Alter()
     {
         var mayRound = Migration.Kept.Any(it => MayRound(it.Old, it.New));
         if (Replayed is { } statement)
-            return [new(statement) { Drops = ColumnsNamed(Dropped) ?? Migration.RemovedRows, MayRound = mayRound }];
+        {
+            var drops = ColumnsNamed(Dropped) ?? Migration.RemovedRows;
+            var removal = ColumnsNamed(Dropped) is null ? Removal.DroppedPartition : Removal.DroppedColumn;
+            return [new(statement) { Drops = drops, Removals = [removal], MayRound = mayRound }];
+        }
         if (!Clauses(convertsValues: true).Any() && Repartitioning.Length == 0)
             return [];
         var step = new MigrationStep(Altered(convertsValues: true))
         {
             Drops = ColumnsNamed(Dropped),
+            Removals = [Removal.DroppedColumn],
             MayRound = mayRound,
             Fallback = Altered(convertsValues: false),
             FallbackNeedsSourceRows = true,

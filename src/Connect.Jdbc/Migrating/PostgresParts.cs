@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Migrating;
@@ -61,7 +62,12 @@ internal static partial class PostgresParts
     /// <summary>CASCADE drops the foreign keys that need an index, which the source has dropped too.</summary>
     private static MigrationStep? Dropped(PartDefinition part, string table) => part.Kind switch
     {
-        Partition => new($"DROP TABLE IF EXISTS {part.Name}") { Drops = $"partition {part.Name}", Table = part.Name },
+        Partition => new($"DROP TABLE IF EXISTS {part.Name}")
+        {
+            Drops = $"partition {part.Name}",
+            Removals = [Removal.DroppedPartition],
+            Table = part.Name,
+        },
         "INDEX" => new($"DROP INDEX IF EXISTS {part.Name} CASCADE") { IsOptional = true },
         "CONSTRAINT" => new($"ALTER TABLE {table} DROP CONSTRAINT IF EXISTS {part.Name} CASCADE") { IsOptional = true },
         "IDENTITY" =>

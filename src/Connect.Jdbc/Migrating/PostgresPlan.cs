@@ -1,5 +1,6 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Migrating;
@@ -50,7 +51,7 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
             + "UNION ALL SELECT format('ALTER TABLE %s NO INHERIT %s', oid::regclass, inhparent::regclass) "
             + $"FROM pg_inherits JOIN pg_class ON oid = inhrelid AND NOT relispartition AND inhparent = {Regclass}")),
         ReleasedSequences(column: null),
-        new($"DROP TABLE {Quoted}") { Drops = "the table" },
+        new($"DROP TABLE {Quoted}") { Drops = "the table", Removals = [Removal.DroppedTable] },
     ];
 
     protected override IEnumerable<MigrationStep> Alter() =>
@@ -61,7 +62,11 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
         .. Dropped.Where(_ => Migration.Before?.Uses?.Any(used => used.Kind == UsedKind.Sequence) == true)
             .Select(column => ReleasedSequences(column.Name)),
         .. Dropped.OrderBy(column => column.Generated is null).Select(column =>
-            Altered($"DROP COLUMN {Dialect.Quote(column.Name)}") with { Drops = ColumnsNamed([column]) }),
+            Altered($"DROP COLUMN {Dialect.Quote(column.Name)}") with
+            {
+                Drops = ColumnsNamed([column]),
+                Removals = [Removal.DroppedColumn],
+            }),
         .. RenamedColumns(), .. RemovedKey(),
         .. Migration.Kept.Where(it => Has(it.Old.Name) || Has(it.New.Name)).SelectMany(it => Changed(it.Old, it.New)),
         .. Migration.Added.Where(IsCopied).Where(IsMissing).SelectMany(Added),

@@ -1,6 +1,7 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
@@ -34,7 +35,7 @@ internal sealed class RowPlan(Migration migration, TableName name, Table? existi
         [new(Dialect.CreateTable(Name, [.. row.Fields!.Select(it => (ColumnOf(it.Name), FieldOf(it.Name)))], _text))];
 
     protected override IEnumerable<MigrationStep> Drop() =>
-        [new($"DROP TABLE {Dialect.Quote(Existing!.Name)}") { Drops = "the table" }];
+        [new($"DROP TABLE {Dialect.Quote(Existing!.Name)}") { Drops = "the table", Removals = [Removal.DroppedTable] }];
 
     protected override IEnumerable<MigrationStep> Alter()
     {
@@ -48,7 +49,11 @@ internal sealed class RowPlan(Migration migration, TableName name, Table? existi
         return
         [
             .. renamed,
-            .. Dropped.Select(column => DropColumn(ColumnOf(column.Name)) with { Drops = ColumnsNamed([column]) }),
+            .. Dropped.Select(column => DropColumn(ColumnOf(column.Name)) with
+            {
+                Drops = ColumnsNamed([column]),
+                Removals = [Removal.DroppedColumn],
+            }),
             .. RenamedColumns(),
             .. Retyped.SelectMany(column => Replace(column.Stored, column.Field)),
             .. Migration.Added.Where(column => IsField(column.Name) && IsMissing(column))
@@ -60,7 +65,14 @@ internal sealed class RowPlan(Migration migration, TableName name, Table? existi
     {
         var copied = Migration.Table.Columns.Concat(Migration.Before!.Columns).Select(it => ColumnOf(it.Name));
         var own = Existing!.Columns.Select(it => it.Name).Except(copied, StringComparer.OrdinalIgnoreCase);
-        return [Drop().Single() with { Drops = drops, NeedsSourceRows = true, OwnColumns = [.. own] }, .. Create()];
+        var drop = Drop().Single() with
+        {
+            Drops = drops,
+            Removals = ColumnsNamed(Dropped) is null ? [Removal.UnfitRows] : [Removal.UnfitRows, Removal.DroppedColumn],
+            NeedsSourceRows = true,
+            OwnColumns = [.. own],
+        };
+        return [drop, .. Create()];
     }
 
     /// <summary>Redshift cannot change a column's type in a transaction, so a new column takes its place.</summary>

@@ -73,16 +73,15 @@ internal sealed class StepRunner(
             throw Stop(table, $"{await SizeAsync(name, cancellation)}a migration of {table} would round values of the "
                 + $"rows that the target keeps after their deletes: {rounding.Sql}",
                 "save what you need of them, give the column that type yourself, and resume");
-        if (steps.Find(NeedsConsent) is { } drop)
+        if (steps.Find(step => step.Drops is not null && step.Removals.Any(NeedsConsent)) is { } drop)
             throw Stop(table, await SizeAsync(NameOf(drop), cancellation)
                 + $"a migration of {table} would drop data in the target ({drop.Drops}): {drop.Sql}",
                 "run that statement in the target yourself, and resume. To follow all such migrations, "
-                + Allow("--allow-drops", JdbcProperties.MigrationsDropEnabled.Name));
+                + ConsentTo(drop.Removals.First(NeedsConsent)));
 
         TableName NameOf(MigrationStep step) => step.Table is { } other ? TableName.Of(SqlNames.Split(other)) : name;
 
-        bool NeedsConsent(MigrationStep step) => step.Drops is not null && Deletions.Decide(
-            step.Table is null ? Removal.DroppedDefinition : Removal.DroppedPartition) != Verdict.Delete;
+        bool NeedsConsent(Removal removal) => Deletions.Decide(removal) != Verdict.Delete;
     }
 
     /// <summary>A pipeline leaves out the code that its rows do not need, and a plain sink stops at any.</summary>
@@ -134,6 +133,11 @@ internal sealed class StepRunner(
     public Exception Stop(string table, string problem, Remedy remedy, Exception? cause = null) => altered is null
         ? new ConnectorException(problem, remedy, cause)
         : new TableRefusedException(table, problem, cause) { Remedy = remedy };
+
+    private Remedy ConsentTo(Removal removal) =>
+        Deletions.Policies.Command(database.Settings.Connector, removal, DropPolicies.Follow) is { } command
+            ? "run " + command
+            : Allow("--allow-drops", JdbcProperties.MigrationsDropEnabled.Name);
 
     private Remedy Allow(string option, string property) => altered is null
         ? $"set {property}=true in the sink"

@@ -46,8 +46,9 @@ internal sealed class ExtraRows(Database database, TargetContext context, CopyOr
         }
         if (AreKept || Count == 0)
             return [];
-        if (order.DroppedPartitionOf(FullName) is { } partition && !database.Settings.AppliesDrops
-            && context.Deletions.Defaults.StopsAtDroppedPartition)
+        var stopsAtPartition = context.Deletions.Policies.Partition is { } chosen ? chosen != Verdict.Delete
+            : !database.Settings.AppliesDrops && context.Deletions.Defaults.StopsAtDroppedPartition;
+        if (order.DroppedPartitionOf(FullName) is { } partition && stopsAtPartition)
             throw _log.AskAbout(partition, Count);
         var columns = (await database.DescribeAsync(name, cancellation))?.Columns.Where(IsShown).ToList() ?? [];
         foreach (var rows in filled.TakeWhile(_ => columns.Count > 0 && _log.FreeBytes > 0))

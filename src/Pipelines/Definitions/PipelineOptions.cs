@@ -59,6 +59,21 @@ public abstract record PipelineOptions
         + "relational.", Label = "Keep what the source drops", SinkProperty = PipelineSettings.KeepProperty)]
     public bool? KeepDropped { get; init; }
 
+    [Option(18, "At a dropped table or collection: drop it too, keep it, or stop. This overrides --allow-drops "
+        + "and --keep-dropped.", Choices = DropPolicies.Choices, Label = "At a dropped table",
+        Example = "follow, keep or stop", SinkProperty = DropPolicies.TableProperty)]
+    public string? OnDropTable { get; init; }
+
+    [Option(18, "At a dropped column: drop it too, keep its values, or stop. This overrides --allow-drops "
+        + "and --keep-dropped.", Choices = DropPolicies.Choices, Label = "At a dropped column",
+        Example = "follow, keep or stop", SinkProperty = DropPolicies.ColumnProperty)]
+    public string? OnDropColumn { get; init; }
+
+    [Option(18, "At a dropped partition: delete its rows, keep them, or stop. This overrides --allow-drops "
+        + "and --keep-dropped.", Choices = DropPolicies.Choices, Label = "At a dropped partition",
+        Example = "follow, keep or stop", SinkProperty = DropPolicies.PartitionProperty)]
+    public string? OnDropPartition { get; init; }
+
     [Option(19, "Let the source's functions run in the target, also as its superuser.",
         Label = "Let the source's functions run as the target's user")]
     public bool? AllowSourceCode { get; init; }

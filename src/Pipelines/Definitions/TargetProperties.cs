@@ -117,6 +117,9 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
                 "--allow-drops has no effect: this source does not give its tables' definitions", "remove the option");
         if (options.KeepDropped == true && !DropsInStore)
             throw new ConnectorException("--keep-dropped has no effect between these products", "remove the option");
+        CheckDropPolicy("--on-drop-table", options.OnDropTable);
+        CheckDropPolicy("--on-drop-column", options.OnDropColumn);
+        CheckDropPolicy("--on-drop-partition", options.OnDropPartition);
         if (options.LowerCaseNames == true && !CanLowerNames)
             throw new ConnectorException("--lower-case-names needs a relational target that gets translated tables",
                 "remove the option, and name single tables with --rename");
@@ -186,6 +189,17 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
                 .Replace("$2", TopicCharacters.Sanitised(table), StringComparison.Ordinal);
         return sink.GetValueOrDefault(TableFormat) == InOwnSchema ? $"{schema}.{rule.Name ?? table}"
             : rule.Name ?? (NamesSchemas(sink) ? $"{schema}_{table}" : table);
+    }
+
+    private void CheckDropPolicy(string option, string? choice)
+    {
+        if (choice is null or DropPolicies.Default || DropsInStore)
+            return;
+        if (!FollowsMigrations)
+            throw new ConnectorException(
+                $"{option} has no effect: this source does not give its tables' definitions", "remove the option");
+        if (choice == DropPolicies.Keep)
+            throw new ConnectorException($"{option} keep needs a target that is not relational", "give follow or stop");
     }
 
     private string FormatOf(bool hasSchemas)

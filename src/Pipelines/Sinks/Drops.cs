@@ -38,7 +38,7 @@ internal sealed class Drops(
     {
         if (TablePartitions.DroppedBy(migration) is not null && rule.Decide(Removal.DroppedPartition) == Verdict.Keep)
             migration = migration with { RemovedRows = null };
-        return migration is { Before: { } before } && rule.Decide(Removal.DroppedDefinition) == Verdict.Keep
+        return migration is { Before: { } before } && rule.Decide(Removal.DroppedColumn) == Verdict.Keep
             ? migration with { Before = before with { Columns = [.. before.Columns.Except(migration.Dropped)] } }
             : migration;
     }
@@ -65,8 +65,14 @@ internal sealed class Drops(
         await TakeColumnsAsync(new(table.FullName), [.. columns], cancellation);
     }
 
-    public Task TakeTableAsync(DropSubject table, CancellationToken cancellation) =>
-        TakeAsync(table, Removal.DroppedDefinition, "the table", new() { IsWhole = true }, cancellation);
+    public async Task TakeTableAsync(DropSubject table, CancellationToken cancellation)
+    {
+        await TakeAsync(table, Removal.DroppedTable, "the table", new() { IsWhole = true }, cancellation);
+
+        // The columns and rows that other policies have kept go with their table.
+        if (rule.Decide(Removal.DroppedTable) == Verdict.Delete && Kept.Of(table.Name) is not null)
+            await Kept.SetAsync(table.Name, null, cancellation);
+    }
 
     /// <summary>Whether a table has a new column of a name under which the target keeps other values.</summary>
     public bool ReusesName(TableDefinition table) =>
@@ -174,7 +180,7 @@ internal sealed class Drops(
 
     private Task TakeColumnsAsync(DropSubject table, List<string> columns, CancellationToken cancellation) =>
         columns is [] ? Task.CompletedTask : TakeAsync(
-            table, Removal.DroppedDefinition, $"column {columns[0]}", new() { Columns = columns }, cancellation);
+            table, Removal.DroppedColumn, $"column {columns[0]}", new() { Columns = columns }, cancellation);
 
     private Task TakePartitionAsync(DropSubject table, string? partition, CancellationToken cancellation) =>
         partition is null ? Task.CompletedTask
@@ -197,8 +203,10 @@ internal sealed class Drops(
         throw new TableRefusedException(table.Name,
             $"a migration of {table.Name} would drop data in the target ({dropped}), from at most {TextOf(rows)}")
         {
-            Remedy = "save what you need of it, and " + Kept.Consent + ". To continue and keep the data, run "
-                + Remedy.Alter(context.Config.Name, "--keep-dropped"),
+            Remedy = "save what you need of it, and " + Kept.ConsentTo(removal)
+                + ". To continue and keep the data, run "
+                + (rule.Policies.Command(context.Config.Name, removal, DropPolicies.Keep)
+                    ?? Remedy.Alter(context.Config.Name, "--keep-dropped")),
         };
     }
 

@@ -23,8 +23,8 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     /// <summary>Migrations often add a table's key in a later statement.</summary>
     private static readonly TimeSpan KeyTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly DeletionRule _rule =
-        limits is null ? context.Deletions with { AllowsDrops = null, PredatesDrops = true } : context.Deletions;
+    private readonly DeletionRule _rule = limits is not null ? context.Deletions
+        : context.Deletions with { AllowsDrops = null, Policies = new(), PredatesDrops = true };
     private readonly Alterations _alters = limits?.Alters ?? Alterations.AddColumn | Alterations.WidenColumn;
     private readonly HashSet<string> _outdated = [];
 
@@ -194,7 +194,7 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     private void Retire(string table, TableFate fate)
     {
         var isRenamed = fate == TableFate.Renamed;
-        if (_rule.Decide(isRenamed ? Removal.RenamedTable : Removal.DroppedDefinition) == Verdict.Delete)
+        if (_rule.Decide(isRenamed ? Removal.RenamedTable : Removal.DroppedTable) == Verdict.Delete)
             owners.Retire(table, fate);
         else if (isRenamed)
             Drops.ReportRenamed(table, reason: "");

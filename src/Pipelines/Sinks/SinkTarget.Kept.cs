@@ -93,7 +93,7 @@ internal sealed partial class SinkTarget
     private async Task<bool> LeavesRenamedAsync(
         ISinkTables tables, OwnedTable owned, SinkTable table, CancellationToken cancellation)
     {
-        var allowsDrops = _context.Deletions.Decide(Removal.DroppedDefinition) == Verdict.Delete;
+        var allowsDrops = _context.Deletions.Decide(Removal.DroppedTable) == Verdict.Delete;
         var part = await tables.UsersColumnsAsync(table, cancellation) is [var column, ..] ? $"your column {column}"
             : await tables.UsersPartAsync(table, allowsDrops, cancellation);
         return await Rules.Drops.LeavesRenamedAsync(owned, part, cancellation);

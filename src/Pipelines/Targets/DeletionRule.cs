@@ -6,11 +6,16 @@ namespace Millrace.Pipelines.Targets;
 /// <summary>What a step of a pipeline would remove from its target.</summary>
 internal enum Removal
 {
-    /// <summary>A table or column that the source has dropped.</summary>
-    DroppedDefinition,
+    /// <summary>A table or collection that the source has dropped.</summary>
+    DroppedTable,
+
+    DroppedColumn,
 
     /// <summary>The rows of a partition that the source has dropped or detached.</summary>
     DroppedPartition,
+
+    /// <summary>Rows that do not fit their table's new definition, and that a copy brings again.</summary>
+    UnfitRows,
 
     /// <summary>The table of a former name, once the source's rows are copied to the new name.</summary>
     RenamedTable,
@@ -48,6 +53,9 @@ internal sealed record DeletionRule
     /// <summary>The option --keep-dropped, which takes precedence.</summary>
     public bool KeepsDropped { get; init; }
 
+    /// <summary>The options for single kinds of drops, which take precedence over both.</summary>
+    public DropPolicies Policies { get; init; } = new();
+
     /// <inheritdoc cref="PipelineSettings.PredatesDrops"/>
     public bool PredatesDrops { get; init; }
 
@@ -63,6 +71,7 @@ internal sealed record DeletionRule
     {
         AllowsDrops = new PipelineSettings(sink.Given).AllowsDrops,
         KeepsDropped = new PipelineSettings(sink.Given).KeepsDropped,
+        Policies = DropPolicies.Of(sink.Given),
         PredatesDrops = new PipelineSettings(sink.Given).PredatesDrops,
         SkipsDeletes = SkippedRemovals.AreIn(sink.Given, capture.Given),
         HealsGaps = capture.Given.GetValueOrDefault(SnapshotProperties.GapPolicy.Name)?.Trim()
@@ -70,11 +79,11 @@ internal sealed record DeletionRule
         Defaults = sink.Context.Compatibility,
     };
 
-    public Verdict Decide(Removal removal) => removal switch
+    public Verdict Decide(Removal removal) => Policies.For(removal) ?? removal switch
     {
-        Removal.DroppedDefinition or Removal.DroppedPartition when KeepsDropped => Verdict.Keep,
-        Removal.KeptData when KeepsDropped => Verdict.Ask,
-        Removal.DroppedDefinition => OfDrop(byDefault: Verdict.Keep),
+        Removal.DroppedTable or Removal.DroppedColumn or Removal.DroppedPartition when KeepsDropped => Verdict.Keep,
+        Removal.KeptData when KeepsDropped || Policies.Protective.Any() => Verdict.Ask,
+        Removal.DroppedTable or Removal.DroppedColumn or Removal.UnfitRows => OfDrop(byDefault: Verdict.Keep),
         Removal.DroppedPartition or Removal.KeptData =>
             OfDrop(byDefault: Defaults.StopsAtDroppedPartition && !PredatesDrops ? Verdict.Ask : Verdict.Keep),
         Removal.RenamedTable when !PredatesDrops && !SkipsDeletes && Defaults.CopyDeletesExtraRows => Verdict.Delete,

@@ -80,7 +80,9 @@ internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
         $"the source has removed {partition} of {table.FullName}, which would delete {Rows(count)} in the target")
     {
         Remedy = "save what you need of them. To delete them this once, run " + Resync
-            + ". To follow all such migrations, run " + Remedy.Alter(Pipeline, "--allow-drops"),
+            + ". To follow all such migrations, run "
+            + (context.Deletions.Policies.Command(Pipeline, Removal.DroppedPartition, DropPolicies.Follow)
+                ?? Remedy.Alter(Pipeline, "--allow-drops")),
     };
 
     /// <summary>

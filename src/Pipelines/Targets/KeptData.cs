@@ -43,10 +43,22 @@ internal sealed class KeptData(TargetContext context)
     public Dictionary<string, KeptTable> Released => IsReleased ? _tables : [];
 
     /// <summary>The end of a remedy that offers to delete.</summary>
-    public Remedy Consent => "run " + Remedy.Alter(context.Config.Name, "--allow-drops")
+    public Remedy Consent => "run " + Remedy.Command(RemedyCommand.Alter, context.Config.Name, ReleasingOptions)
         + ", which deletes all that the source has dropped so far, and follows later drops";
 
+    private IReadOnlyList<CommandOption> ReleasingOptions =>
+    [
+        new("--allow-drops"),
+        .. context.Deletions.Policies.Protective.Select(option => new CommandOption(option, DropPolicies.Default)),
+    ];
+
     private bool IsReleased => context.Deletions.Decide(Removal.KeptData) == Verdict.Delete;
+
+    /// <summary>The end of a remedy that offers to follow a drop.</summary>
+    public Remedy ConsentTo(Removal removal) =>
+        context.Deletions.Policies.Command(context.Config.Name, removal, DropPolicies.Follow) is { } command
+            ? "run " + command + ", which also follows later drops of this kind"
+            : Consent;
 
     public async Task<KeptData> ReadAsync(CancellationToken cancellation)
     {
@@ -104,15 +116,19 @@ internal sealed class KeptData(TargetContext context)
         if (context.Source?.HasDocuments != true)
         {
             if (Of(name) is { HasRows: true } && context.Deletions.Decide(Removal.KeptData) == Verdict.Ask)
-                throw Refusal(name, $"a truncate of {name} would also delete the dropped rows that the target keeps");
+                throw Refusal(name, Removal.KeptData,
+                    $"a truncate of {name} would also delete the dropped rows that the target keeps");
             await SetAsync(name, Of(name) is { } kept ? kept with { HasRows = false } : null, cancellation);
             return true;
         }
-        var verdict = context.Deletions.Decide(Removal.DroppedDefinition);
+        var verdict = context.Deletions.Decide(Removal.DroppedTable);
         if (verdict == Verdict.Ask)
-            throw Refusal(name, $"the source has dropped or renamed {name}, which would empty its table in the target");
+            throw Refusal(name, Removal.DroppedTable,
+                $"the source has dropped or renamed {name}, which would empty its table in the target");
         if (verdict == Verdict.Keep)
             await KeepAsync(name, new() { HasRows = true, Truncate = new(table, record.Value) }, cancellation);
+        else if (Of(name) is not null)
+            await SetAsync(name, null, cancellation);
         return verdict == Verdict.Delete;
     }
 
@@ -123,8 +139,8 @@ internal sealed class KeptData(TargetContext context)
         findings.ForEach(context.Found);
     }
 
-    private TableRefusedException Refusal(string table, string problem) =>
-        new(table, problem) { Remedy = "save what you need of it, and " + Consent };
+    private TableRefusedException Refusal(string table, Removal removal, string problem) =>
+        new(table, problem) { Remedy = "save what you need of it, and " + ConsentTo(removal) };
 
     private Finding FindingOf(string table, KeptTable kept)
     {

@@ -50,9 +50,10 @@ internal sealed record RemedyAction(string Label, string Consequence,
 
     private static (string Label, string Consequence) WordsOf(IReadOnlyList<CommandOption> options) => options switch
     {
-        [("--allow-drops", _)] => ("Approve the migration", "The target drops this data for good, and also follows "
-            + "later drops without asking. The options under Edit turn that off."),
-        [("--keep-dropped", _)] =>
+        [("--allow-drops", _), ..] or [("--on-drop-table" or "--on-drop-column" or "--on-drop-partition", "follow")] =>
+            ("Approve the migration", "The target drops this data for good, and also follows "
+                + "later drops without asking. The options under Edit turn that off."),
+        [("--keep-dropped", _)] or [("--on-drop-table" or "--on-drop-column" or "--on-drop-partition", "keep")] =>
             ("Keep the data", "The pipeline continues, and the target keeps this data and that of later drops."),
         [("--skip-migration", var id)] => ("Skip the migration",
             $"The pipeline continues without migration {id}. First make that change in the target yourself."),

@@ -32,7 +32,7 @@ public sealed class StoreConsentTests
             SkipsDeletes = other == "archive",
             Defaults = Compatibility.Find(other) ?? Compatibility.Current,
         };
-        Removal[] drop = [Removal.DroppedDefinition, Removal.DroppedPartition, Removal.KeptData, Removal.RenamedTable];
+        Removal[] drop = [Removal.DroppedTable, Removal.DroppedPartition, Removal.KeptData, Removal.RenamedTable];
 
         Assert.Equal(verdicts, string.Join(' ', drop.Select(rule.Decide)));
         Assert.Equal(Verdict.Keep, rule.Decide(Removal.ForeignData));
