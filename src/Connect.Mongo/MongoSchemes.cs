@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
 using Millrace.Pipelines.Products;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Mongo;
 
@@ -51,7 +52,7 @@ public sealed class MongoTargetScheme(string name) : TargetScheme(name)
     {
         Visibility = "whole transactions",
         Swap = "one transaction; over 8 MiB of differences in several",
-        Alters = Alterations.AddColumn | Alterations.WidenColumn,
+        Alters = Alterations.Extensions,
         MaxDigits = BsonValues.DecimalDigits,
         MaxRowBytes = 16 << 20,
     };

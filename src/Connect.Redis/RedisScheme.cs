@@ -1,4 +1,5 @@
 using Millrace.Pipelines.Products;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Redis;
 
@@ -9,7 +10,7 @@ public sealed class RedisScheme(string name) : TargetScheme(name)
     {
         Visibility = "each row, at once",
         Swap = "keys are overwritten, then the stale ones deleted",
-        Alters = Alterations.AddColumn | Alterations.WidenColumn,
+        Alters = Alterations.Extensions,
     };
 
     internal override TargetLimits Limits => Declared;

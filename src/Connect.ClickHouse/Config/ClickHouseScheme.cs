@@ -1,4 +1,5 @@
 using Millrace.Pipelines.Products;
+using Millrace.Schemas.Tables;
 using static Millrace.Connect.ClickHouse.Config.ClickHouseProperties;
 
 namespace Millrace.Connect.ClickHouse.Config;
@@ -14,7 +15,7 @@ public sealed class ClickHouseScheme() : TargetScheme("clickhouse")
         TakesLateWrites = true,
         Swap = "EXCHANGE TABLES",
         StandIn = "its engine (chdb) behind an HTTP front",
-        Alters = Alterations.All,
+        Alters = Alterations.OfColumns,
         MaxDigits = MaxDigits,
         Years = (FirstYear, LastYear),
     };

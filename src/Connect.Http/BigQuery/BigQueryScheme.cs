@@ -1,4 +1,5 @@
 using Millrace.Pipelines.Products;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Http.BigQuery;
 
@@ -16,7 +17,7 @@ public sealed class BigQueryScheme() : TargetScheme("bigquery")
         Years = (1, 9999),
         MaxRowBytes = BigQueryTask.MaxBytes,
         HoldsNullArrays = false,
-        Alters = Alterations.AddColumn | Alterations.WidenColumn,
+        Alters = Alterations.Extensions,
     };
 
     internal override TargetLimits Limits => Declared;

@@ -1,4 +1,5 @@
 using Millrace.Pipelines.Products;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Http.Search;
 
@@ -9,7 +10,7 @@ public sealed class SearchScheme(string name) : TargetScheme(name)
     {
         Visibility = "each row, at the next refresh",
         Swap = "an alias moves",
-        Alters = Alterations.AddColumn | Alterations.WidenColumn,
+        Alters = Alterations.Extensions,
         MaxKeyBytes = SearchSettings.MaxIdBytes,
     };
 

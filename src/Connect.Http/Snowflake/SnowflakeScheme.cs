@@ -1,5 +1,6 @@
 using Millrace.Connect.Config;
 using Millrace.Pipelines.Products;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Http.Snowflake;
 
@@ -15,7 +16,7 @@ public sealed class SnowflakeScheme() : TargetScheme("snowflake")
         MaxDigits = SnowflakeTable.MaxDigits,
         Years = (1, 9999),
         MaxRowBytes = Channel.MaxBytes,
-        Alters = Alterations.All,
+        Alters = Alterations.OfColumns,
     };
 
     internal override TargetLimits Limits => Declared;

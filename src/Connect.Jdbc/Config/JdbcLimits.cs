@@ -1,4 +1,5 @@
 using Millrace.Pipelines.Products;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Config;
 
@@ -45,7 +46,7 @@ internal static class JdbcLimits
     {
         Visibility = "whole transactions",
         Swap = "one transaction",
-        Alters = Alterations.All,
+        Alters = Alterations.OfColumns,
         MaxTimeDigits = 6,
     };
 }

@@ -26,17 +26,19 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
         if (migration is not { IsDeparture: false, After: { } table })
             return false;
         if (database.Settings.Url.Product is not (Product.Postgres or Product.MySql))
-            return migration.FillsRows || migration.OutdatesEvents;
+            return Exceeds(Abilities.OfEventTables);
         var lacksStatement = migration is { Product: not TypeMapping.Postgres, Statement: null, RenamesTable: false };
 
         // MySQL's foreign keys outlive a dropped table, and refer to the next one that gets its name.
         var mayBecomeParent = migration is { Product: not TypeMapping.Postgres, RenamesTable: true }
             && database.Settings.Url.Product == Product.Postgres;
         if (migration.Product != database.Dialect.Product)
-            return migration.FillsRows || migration.Before is null || lacksStatement
-                || mayBecomeParent || MayChangeDetails(migration);
+            return Exceeds(Abilities.OfOtherProduct) || lacksStatement || mayBecomeParent
+                || MayChangeDetails(migration);
         var isRenamed = migration.Statement is not null && nameOf(table.Schema, table.Name).Name != table.Name;
-        return migration.RewritesRows || lacksStatement || isRenamed;
+        return Exceeds(Abilities.OfSameProduct) || lacksStatement || isRenamed;
+
+        bool Exceeds(Alterations abilities) => CheapestStep.For(migration.Changes, abilities) == TargetStep.Copy;
     }
 
     /// <summary>Why only a copy can make a migration; null if its statements are to be tried.</summary>

@@ -1,4 +1,5 @@
 using Millrace.Pipelines.Products;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Objects.Iceberg;
 
@@ -10,7 +11,7 @@ public sealed class IcebergScheme() : TargetScheme("iceberg")
         Visibility = "each table, once a minute",
         HasCostlyReads = true,
         Swap = "one commit for each table",
-        Alters = Alterations.All,
+        Alters = Alterations.OfColumns,
         MaxTimeDigits = Columns.ColumnTypes.Timestamp.Scale,
     };
 

@@ -1,3 +1,4 @@
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Products;
@@ -79,22 +80,4 @@ internal sealed record TargetLimits(string Product)
         if (hasYear && Years is var (first, last))
             yield return $"years outside {first} to {last}";
     }
-}
-
-/// <summary>The changes of a table that keep its key, and that a target can derive from its own rows.</summary>
-[Flags]
-internal enum Alterations
-{
-    None = 0,
-
-    /// <summary>A new column that is null in the old rows.</summary>
-    AddColumn = 1,
-    DropColumn = 2,
-
-    /// <summary>Of a column outside the key.</summary>
-    RenameColumn = 4,
-
-    /// <summary>A type that holds all values of the former one, or a dropped NOT NULL.</summary>
-    WidenColumn = 8,
-    All = AddColumn | DropColumn | RenameColumn | WidenColumn,
 }

@@ -1,4 +1,5 @@
 using Millrace.Connect.Runtime;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Products;
 

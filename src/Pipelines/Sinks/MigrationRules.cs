@@ -10,7 +10,7 @@ using Millrace.Schemas.Tables;
 namespace Millrace.Pipelines.Sinks;
 
 /// <summary>
-/// Decides how a keyed target that is not relational follows migrations: in place, or by a copy.
+/// Tracks the <see cref="CheapestStep"/> of each migration for a keyed target that is not relational.
 /// Owned by one session.
 /// 1. A table that a migration has outdated gets no change until its copy begins.
 /// 2. A table is dropped only after the commit of its drop, and after the copies that may take its place.
@@ -19,13 +19,14 @@ namespace Millrace.Pipelines.Sinks;
 internal sealed class MigrationRules(TargetContext context, TableOwners owners, TargetLimits? limits, RowCounter count)
 {
     private const string KeylessNote = "keyless";
+    private const Alterations OfDefinition = Alterations.OfColumns | Alterations.RetypeColumn;
 
     /// <summary>Migrations often add a table's key in a later statement.</summary>
     private static readonly TimeSpan KeyTimeout = TimeSpan.FromSeconds(10);
 
     private readonly DeletionRule _rule = limits is not null ? context.Deletions
         : context.Deletions with { AllowsDrops = null, Policies = new(), PredatesDrops = true };
-    private readonly Alterations _alters = limits?.Alters ?? Alterations.AddColumn | Alterations.WidenColumn;
+    private readonly Alterations _abilities = limits?.Alters ?? Alterations.Extensions;
     private readonly HashSet<string> _outdated = [];
 
     /// <summary>The outdated tables whose rows may have other keys, or may be gone without events.</summary>
@@ -58,16 +59,9 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     public bool IsForeign(OwnedTable table, CopyOrder order) => !owners.IsKnown(table.Place)
         && (order.Foreign.Contains(table.Names.FullName) || order.NewNames.Contains(table.Names.FullName));
 
-    public bool NeedsRows(Migration migration)
-    {
-        if (migration is not { After: { } after, IsDeparture: false })
-            return false;
-        var keepsKeys = migration.Before?.HasKeysOf(after) == true && !migration.ChangesKey;
-        var followed = Drops.Followed(migration);
-        var keepsValues = !followed.FillsRows
-            && migration.Kept.All(column => ColumnTypes.KeepsValues(column.Old.Type, column.New.Type));
-        return migration.RenamesTable || !keepsKeys || !keepsValues || !_alters.HasFlag(AlterationsOf(followed));
-    }
+    /// <summary>A stop is waived for a table without rows, which is then copied.</summary>
+    public bool NeedsRows(Migration migration) => migration is { After: not null, IsDeparture: false }
+        && StepOf(migration) is TargetStep.Copy or TargetStep.Stop;
 
     /// <summary>Takes a migration of a followed table. Returns whether the table is to be altered now.</summary>
     /// <exception cref="TableRefusedException">It drops data without the user's consent.</exception>
@@ -94,7 +88,7 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
             _outdated.Add(name);
         if (NeedsRows(migration) && !MigratedRows.KeepKeys(migration))
             _rekeyed.Add(name);
-        return !IsOutdated(name) && AlterationsOf(Drops.Followed(migration)) != Alterations.None;
+        return !IsOutdated(name) && Drops.Followed(migration).Changes.HasAny(OfDefinition);
     }
 
     /// <summary>Takes the migrations that a copy makes up for. Call it before the copy claims its places.</summary>
@@ -177,15 +171,7 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
         return [.. owners.Tables.Where(table => table.Fate is TableFate.Dropped or TableFate.Renamed)];
     }
 
-    private static Alterations AlterationsOf(Migration migration)
-    {
-        var renames = migration.Kept.Any(it => it.Old.Name != it.New.Name);
-        var widens = migration.Kept.Any(it => it.Old.Type != it.New.Type || (it.Old.NotNull && !it.New.NotNull));
-        return (migration.Added.Any() ? Alterations.AddColumn : Alterations.None)
-            | (migration.Dropped.Any() ? Alterations.DropColumn : Alterations.None)
-            | (renames ? Alterations.RenameColumn : Alterations.None)
-            | (widens ? Alterations.WidenColumn : Alterations.None);
-    }
+    private TargetStep StepOf(Migration migration) => CheapestStep.For(migration.Changes, _abilities, _rule);
 
     /// <summary>Its truncate has been decided already, and leaves an empty table.</summary>
     private bool IsDroppedCollection(string table) =>

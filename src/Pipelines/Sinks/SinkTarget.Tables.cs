@@ -19,9 +19,8 @@ internal sealed partial class SinkTarget
 
     private MigrationRules Rules => field ??= new(_context, _owners, Tables?.Limits, CountAsync);
 
-    /// <summary>A list of changes has a new table's rows as its inserts, and keeps old rows as they were.</summary>
     public bool NeedsRows(Migration migration) => KeepsHistory
-        ? migration is { IsDeparture: false } and ({ FillsRows: true } or { RenamesTable: true })
+        ? !migration.IsDeparture && CheapestStep.For(migration.Changes, Abilities.OfHistory) == TargetStep.Copy
         : Rules.NeedsRows(migration);
 
     public async Task<IReadOnlyList<string>> LostAsync(

@@ -24,7 +24,7 @@ internal static partial class TablePartitions
 
     /// <summary>Names what a migration drops or detaches; null for nothing. A truncate is no drop.</summary>
     public static string? DroppedBy(Migration migration) =>
-        migration.RemovedRows is { } rows && !OtherClause().IsMatch(rows) ? rows : null;
+        migration.Changes.HasFlag(Alterations.DropPartition) ? migration.RemovedRows : null;
 
     private static IEnumerable<string> DeclaredIn(string sql) => Declaration().Matches(sql).Select(NameOf).Distinct();
 
@@ -38,7 +38,4 @@ internal static partial class TablePartitions
 
     [GeneratedRegex(@"\b(PARTITION\s+BY|REMOVE\s+PARTITIONING)\b", RegexOptions.IgnoreCase)]
     private static partial Regex Repartitioning();
-
-    [GeneratedRegex(@"\Arows of (TRUNCATE|IMPORT|CONVERT TABLE)")]
-    private static partial Regex OtherClause();
 }

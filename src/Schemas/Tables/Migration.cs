@@ -54,6 +54,9 @@ internal sealed record Migration(string Product, TableDefinition? Before, TableD
     public TableDefinition Table => After ?? Before!;
 
     [JsonIgnore]
+    public Alterations Changes => MigrationDifference.Of(this);
+
+    [JsonIgnore]
     public bool RenamesTable => Before is not null && After is not null && Before.FullName != After.FullName;
 
     [JsonIgnore]
@@ -121,13 +124,11 @@ internal sealed record Migration(string Product, TableDefinition? Before, TableD
 
     /// <summary>Whether old rows change in a way that a database of another product cannot derive.</summary>
     [JsonIgnore]
-    public bool FillsRows =>
-        RewritesRows || RemovedRows is not null || Added.Any(column => column.IsFilled) || RenamedLabels.Any();
+    public bool FillsRows => Changes.HasAny(Alterations.OfOldRows);
 
     /// <summary>Whether an event from before the migration may not fit the table after it.</summary>
     [JsonIgnore]
-    public bool OutdatesEvents => IsDeparture || After is null || Dropped.Any() || ChangesKey
-        || Kept.Any(it => it.Old.Name != it.New.Name || it.Old.Type != it.New.Type);
+    public bool OutdatesEvents => IsDeparture || Changes.HasAny(Alterations.OfEvents);
 
     /// <exception cref="FormatException">The text is no migration.</exception>
     public static Migration Parse(ReadOnlySpan<byte> json)

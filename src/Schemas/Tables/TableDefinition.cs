@@ -130,6 +130,9 @@ internal sealed record ColumnDefinition(int Id, string Name, string Type)
     /// <summary>For an added column, the text of the value that old rows have, if the catalog says it.</summary>
     public string? Fill { get; init; }
 
+    /// <summary>The same value as the JSON of an event's field; null unless an event holds it exactly.</summary>
+    public string? FillJson { get; init; }
+
     /// <summary>Whether the migration gives old rows another value than NULL in this added column.</summary>
     public bool IsFilled { get; init; }
 

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Migrations;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
@@ -35,7 +36,7 @@ internal sealed partial class TableDescriptions(DatabaseFacts facts)
     /// </summary>
     public CapturedTable? After(Migration migration, ChangeEntry entry, CapturedTable stored)
     {
-        if (migration is not { Before: { } before, After: { } after } || !KeepsRows(migration, before, after)
+        if (migration is not { Before: { } before, After: { } after } || !KeepsRows(migration, after)
             || entry.Table is not { } names || stored.Columns.Any(column => before.Find(column.Name) is null))
             return null;
 
@@ -59,14 +60,14 @@ internal sealed partial class TableDescriptions(DatabaseFacts facts)
         };
     }
 
-    /// <summary>Without a key, all columns identify a stored row. MySQL's migrations lack keys and collations.
-    /// </summary>
-    private static bool KeepsRows(Migration migration, TableDefinition before, TableDefinition after) =>
-        !migration.FillsRows && before.KeyIds.SequenceEqual(after.KeyIds)
-        && (after.Key.Count > 0 || !migration.Added.Concat(migration.Dropped).Any())
-        && migration.Kept.All(it => it.Old.Type == it.New.Type
-            || (ColumnTypes.KeepsValues(it.Old.Type, it.New.Type) && !Padded().IsMatch(it.New.Type)))
-        && (after.Parts is not null || (migration.Statement is { } sql && !KeysOrCollations().IsMatch(sql)));
+    /// <summary>MySQL's migrations lack keys and collations, so only their statements show such a change.</summary>
+    private static bool KeepsRows(Migration migration, TableDefinition after)
+    {
+        var abilities = after.Key.Count > 0 ? Abilities.OfSql : Abilities.OfKeylessSql;
+        var padsValues = migration.Kept.Any(it => it.Old.Type != it.New.Type && Padded().IsMatch(it.New.Type));
+        var isWhole = after.Parts is not null || (migration.Statement is { } sql && !KeysOrCollations().IsMatch(sql));
+        return CheapestStep.For(migration.Changes, abilities) != TargetStep.Copy && !padsValues && isWhole;
+    }
 
     private static IReadOnlyList<ColumnFacts> KeptBy(IReadOnlyList<ColumnFacts> columns, Migration migration) =>
         [.. columns.Join(

@@ -1,0 +1,26 @@
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Targets;
+
+/// <summary>What each kind of target follows without a copy. A keyed store declares that among its limits.</summary>
+internal static class Abilities
+{
+    /// <summary>A database that runs the source's own statements.</summary>
+    public const Alterations OfSameProduct = ~Alterations.RewriteRows;
+
+    /// <summary>A database that gets translated definitions, which for a new table only a copy has.</summary>
+    public const Alterations OfOtherProduct = ~(Alterations.OfOldRows | Alterations.CreateTable);
+
+    /// <summary>A database whose tables are derived from the schemas of events.</summary>
+    public const Alterations OfEventTables = ~(Alterations.OfOldRows | Alterations.OfEvents);
+
+    /// <summary>A list of changes has a new table's rows as its inserts, and keeps old rows as they were.</summary>
+    public const Alterations OfHistory = ~(Alterations.OfOldRows | Alterations.RenameTable);
+
+    /// <summary>The tables of a source in SQL, which find their columns by ids.</summary>
+    public const Alterations OfSql = Alterations.OfColumns | Alterations.RenameTable | Alterations.RespellKey;
+
+    /// <summary>The same without a key, where all columns identify a stored row.</summary>
+    public const Alterations OfKeylessSql =
+        OfSql & ~(Alterations.AddColumn | Alterations.DropColumn | Alterations.DropGeneratedColumn);
+}

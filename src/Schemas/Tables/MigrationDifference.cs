@@ -1,0 +1,61 @@
+using System.Text.RegularExpressions;
+
+namespace Millrace.Schemas.Tables;
+
+/// <summary>Classifies the difference between a table's definitions before and after a migration. Pure.</summary>
+internal static partial class MigrationDifference
+{
+    public static Alterations Of(Migration migration)
+    {
+        var found = OfTable(migration) | OfRows(migration);
+        foreach (var column in migration.Added)
+            found |= Alterations.AddColumn | If(column.IsFilled, FillOf(column));
+        foreach (var column in migration.Dropped)
+            found |= column.Generated is null ? Alterations.DropColumn : Alterations.DropGeneratedColumn;
+        foreach (var (old, now) in migration.Kept)
+            found |= OfColumn(old, now);
+        return found;
+    }
+
+    public static bool HasAny(this Alterations alterations, Alterations wanted) =>
+        (alterations & wanted) != Alterations.None;
+
+    private static Alterations OfTable(Migration migration)
+    {
+        if (migration is not { Before: { } before, After: { } after })
+            return migration.Before is null ? Alterations.CreateTable : Alterations.DropTable;
+        return If(migration.RenamesTable, Alterations.RenameTable)
+            | If(migration.ChangesKey, Alterations.ChangeKey)
+            | If(!before.KeyIds.SequenceEqual(after.KeyIds), Alterations.RearrangeKey)
+            | If(!before.HasKeysOf(after), Alterations.RespellKey);
+    }
+
+    private static Alterations OfRows(Migration migration)
+    {
+        var ofPartitions = migration.RemovedRows switch
+        {
+            null => Alterations.None,
+            var rows when ReplacingClause().IsMatch(rows) => Alterations.ReplacePartition,
+            _ => Alterations.DropPartition,
+        };
+        return ofPartitions
+            | If(migration.RenamedLabels.Any(), Alterations.RenameLabel)
+            | If(migration.RewritesRows, Alterations.RewriteRows);
+    }
+
+    private static Alterations OfColumn(ColumnDefinition old, ColumnDefinition now)
+    {
+        var ofType = ColumnTypes.KeepsValues(old.Type, now.Type) ? Alterations.WidenColumn : Alterations.RetypeColumn;
+        return If(old.Type != now.Type, ofType)
+            | If(old.Name != now.Name, Alterations.RenameColumn)
+            | If(old.NotNull && !now.NotNull, Alterations.AllowNull);
+    }
+
+    private static Alterations FillOf(ColumnDefinition column) =>
+        column.FillJson is null ? Alterations.DeriveColumn : Alterations.FillColumn;
+
+    private static Alterations If(bool condition, Alterations alteration) => condition ? alteration : Alterations.None;
+
+    [GeneratedRegex(@"\Arows of (TRUNCATE|IMPORT|CONVERT TABLE)")]
+    private static partial Regex ReplacingClause();
+}
