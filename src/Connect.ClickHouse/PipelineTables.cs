@@ -5,6 +5,7 @@ using Millrace.Connect.ClickHouse.Sessions;
 using Millrace.Connect.ClickHouse.Tables;
 using Millrace.Connect.ClickHouse.Types;
 using Millrace.Connect.ClickHouse.Writing;
+using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Sinks;
 using Millrace.Schemas.Tables;
@@ -16,6 +17,8 @@ namespace Millrace.Connect.ClickHouse;
 /// </summary>
 internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTables
 {
+    private readonly ColumnFill _fill = new(session, ddl);
+
     public TargetLimits Limits => ClickHouseScheme.Declared;
 
     public int MaxLoads => 4;
@@ -51,6 +54,10 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
         });
     }
 
+    public async Task<bool> CanFillAsync(SinkTable table, SinkRecord values, CancellationToken cancellation) =>
+        await ddl.Catalog.FindAsync(session.Settings.TableOf(table.Topic), cancellation) is { } old
+        && await _fill.DefaultsAsync(old, values, cancellation) is not null;
+
     public async Task<bool> TryAlterAsync(SinkTable table, Migration migration, CancellationToken cancellation)
     {
         if (table.Row is not { } row
@@ -72,9 +79,12 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
             from prefix in (string[])["", SourceColumn.PresencePrefix]
             where old.Find(prefix + column.Old.Name) is not null
             select $"RENAME COLUMN {Quoted(prefix + column.Old.Name)} TO {Quoted(prefix + column.New.Name)}";
-        return await ddl.TryAlterAsync(old, renames, cancellation) is { } present
+        var defaults = table.Fill is { } fill ? await _fill.DefaultsAsync(old, fill.Values, cancellation) : [];
+        return defaults is not null && await ddl.TryAlterAsync(old, renames, cancellation) is { } present
             && columns.TrueForAll(column => KeepsValues(present, column, migration))
-            && await ddl.TryAlterAsync(present, TableDdl.Difference(present, columns), cancellation) is not null;
+            && await ddl.TryAlterAsync(present, TableDdl.Difference(present, columns, defaults), cancellation)
+                is { } altered
+            && await _fill.TryStoreAsync(altered, defaults.Keys, cancellation);
     }
 
     public async Task<List<string>?> UsersColumnsAsync(SinkTable table, CancellationToken cancellation)

@@ -5,6 +5,7 @@ using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 using MongoDB.Bson;
 using MongoDB.Driver;
@@ -61,6 +62,13 @@ internal sealed class PipelineDocuments(ISink sink, MongoSettings settings, Targ
             yield return record;
         }
     }
+
+    /// <summary>The fields that a migration gives the old documents; null if $set cannot name them.</summary>
+    public BsonDocument? FillOf(JournalTable table, Migration migration, ChangeEntry change) =>
+        !migration.Added.Any(it => it.Name is "_id" or ['$', ..] || it.Name.Contains('.'))
+        && _records.FillOf(table, migration, change) is { Row: { } row } record
+            ? BsonValues.FieldsOf(record, row, _allowed)
+            : null;
 
     /// <summary>The document of a record; null unless the record has a whole one.</summary>
     public byte[]? Encode(JournalTable table, SinkRecord record)

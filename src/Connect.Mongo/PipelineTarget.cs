@@ -42,6 +42,8 @@ internal sealed class PipelineTarget(
 
     private MigrationRules Rules => field ??= new(context, _owners, MongoTargetScheme.Declared, CountAsync);
 
+    private CollectionFill Fill => field ??= new(mongo, _store, session);
+
     public async Task<Checkpoint?> ClaimAsync(CancellationToken cancellation)
     {
         await _owners.ReadAsync(cancellation);
@@ -57,8 +59,8 @@ internal sealed class PipelineTarget(
         var rows = new List<ChangeEntry>(changes.Count);
         foreach (var change in changes)
         {
-            if (change.Migration is { } migration)
-                await Rules.TakeAsync(migration, cancellation);
+            if (change.Migration is not null)
+                await MigrateAsync(change, rows, cancellation);
             else if (change.Table is { } table && TakesRowsOf(table))
                 rows.Add(change);
         }
@@ -156,6 +158,8 @@ internal sealed class PipelineTarget(
 
     public async Task<string?> ActivityAsync(CancellationToken cancellation)
     {
+        if (Fill.TakeProgress())
+            return "the target fills a new field";
         var found = await mongo.AdminAsync(new BsonDocument
         {
             ["currentOp"] = 1,
@@ -174,6 +178,28 @@ internal sealed class PipelineTarget(
         using (mongo)
             session.Dispose();
     }));
+
+    /// <param name="unwritten">The earlier rows of the migration's transaction, which a fill would miss.</param>
+    private async Task MigrateAsync(ChangeEntry change, List<ChangeEntry> unwritten, CancellationToken cancellation)
+    {
+        if (change is not { Migration: { } migration, Table: { } table }
+            || !await Rules.TakeAsync(migration, cancellation) || !Rules.Fills(table, migration))
+            return;
+        try
+        {
+            var isFilled = !session.IsInTransaction && !unwritten.Exists(row => row.Table == table)
+                && await FindOtherAsync(table, cancellation) is null
+                && _documents.FillOf(table, migration, change) is { } fields
+                && await Fill.TryRunAsync(_documents.CollectionOf(table), fields, cancellation);
+            if (!isFilled)
+                throw MigrationRules.CopyFirst(table.FullName);
+        }
+        catch (Exception e) when (e is MongoWriteException or MongoCommandException || PipelineDocuments.IsRefusal(e))
+        {
+            // A copy limits its transactions by size, and names the document that the server refuses.
+            throw MigrationRules.CopyFirst(table.FullName);
+        }
+    }
 
     /// <summary>Readers rely on an outdated collection, so the whole transaction waits for its copy.</summary>
     private bool TakesRowsOf(JournalTable table)

@@ -15,7 +15,7 @@ public sealed class ClickHouseScheme() : TargetScheme("clickhouse")
         TakesLateWrites = true,
         Swap = "EXCHANGE TABLES",
         StandIn = "its engine (chdb) behind an HTTP front",
-        Alters = Alterations.OfColumns,
+        Alters = Alterations.OfColumns | Alterations.FillColumn,
         MaxDigits = MaxDigits,
         Years = (FirstYear, LastYear),
     };

@@ -14,14 +14,16 @@ internal sealed class TableDdl(Session session, Action<Finding>? found)
 
     /// <summary>The clauses that give a table the source's columns. A user's own columns stay, and so does a user's
     /// type until the source's changes.</summary>
-    public static IEnumerable<string> Difference(Table table, List<SourceColumn> columns)
+    /// <param name="defaults">Expressions for some of the new columns, by their names.</param>
+    public static IEnumerable<string> Difference(
+        Table table, List<SourceColumn> columns, Dictionary<string, string>? defaults = null)
     {
         foreach (var column in table.All.Where(it => it.Source is not null && columns.All(c => c.Name != it.Name)))
             yield return $"DROP COLUMN {Quoted(column.Name)}";
         foreach (var column in columns)
         {
             if (table.Find(column.Name) is not { } present)
-                yield return Addition(column);
+                yield return Addition(column, defaults?.GetValueOrDefault(column.Name));
             else if (IsOutdated(present, column))
                 yield return Modification(present, column);
             else if (present.Source != column)
@@ -91,7 +93,8 @@ internal sealed class TableDdl(Session session, Action<Finding>? found)
 
     public async Task<Table> AlterAsync(Table table, IEnumerable<string> clauses, CancellationToken cancellation) =>
         string.Join(", ", clauses) is [_, ..] list
-            ? await RunAsync("ALTER TABLE", table.Name, $"{list} SETTINGS alter_sync = 2", cancellation)
+            ? await RunAsync(
+                "ALTER TABLE", table.Name, $"{list} SETTINGS alter_sync = 2, mutations_sync = 2", cancellation)
             : table;
 
     /// <summary>Returns null if ClickHouse does not allow the change, as for a column that a key or view uses.
@@ -146,8 +149,8 @@ internal sealed class TableDdl(Session session, Action<Finding>? found)
 
     private static bool HoldsNull(ColumnEntry column) => Types.ColumnType.Parse(column.Type).IsNullable;
 
-    private static string Addition(SourceColumn column) =>
-        $"ADD COLUMN IF NOT EXISTS {Definition(column, column.FullType)}";
+    private static string Addition(SourceColumn column, string? value = null) => "ADD COLUMN IF NOT EXISTS "
+        + Definition(column, value is null ? column.FullType : $"{column.FullType} DEFAULT {value}");
 
     private static string Modification(ColumnEntry present, SourceColumn column) =>
         $"MODIFY COLUMN {Definition(column, column.FullType, present.Comment)}";

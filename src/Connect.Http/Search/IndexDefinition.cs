@@ -22,6 +22,16 @@ internal sealed record IndexDefinition(string Name, JsonNode Body)
         "remote_store.", "routing.allocation.initial_recovery.", "verified_",
     ];
 
+    /// <summary>The settings with which _source is not the document that was written.</summary>
+    private static readonly string[] SourceSettings =
+    [
+        "index.default_pipeline", "index.final_pipeline", "index.mapping.source.mode", "index.derived_source.enabled",
+    ];
+
+    /// <summary>Whether writing a document's _source again gives the same document.</summary>
+    public bool KeepsWholeSource =>
+        Body["mappings"]?["_source"] is null && SourceSettings.All(name => Body["settings"]?[name] is null);
+
     /// <summary>Null unless a pipeline has mapped the index.</summary>
     public JsonObject? Columns => Body["mappings"]?["_meta"]?[ColumnsMeta] as JsonObject;
 
@@ -63,6 +73,8 @@ internal sealed record IndexDefinition(string Name, JsonNode Body)
         }
         return vectors;
     }
+
+    public bool Maps(string name) => Body["mappings"]?["properties"]?[name] is not null;
 
     /// <summary>The request that creates the index's successor.</summary>
     public JsonObject SuccessorFor(SinkTable table)

@@ -50,22 +50,23 @@ internal sealed class SearchTables(SearchSettings settings, SearchClient client,
         });
     }
 
+    /// <summary>A field that is mapped already may have the user's values.</summary>
+    public async Task<bool> CanFillAsync(SinkTable table, SinkRecord values, CancellationToken cancellation) =>
+        _isManaged && await IndexDefinition.ReadAsync(client, settings.IndexOf(table.Topic), cancellation)
+            is [{ Columns: { } mapped, KeepsWholeSource: true } index]
+        && IsExtension(table, mapped) && values.Row?.Schema.Fields?.Any(it => index.Maps(it.Name)) == false;
+
     public async Task<bool> TryAlterAsync(SinkTable table, Migration migration, CancellationToken cancellation)
     {
         var name = settings.IndexOf(table.Topic);
         if (!_isManaged || table.Row is null)
             return true;
-        if (await IndexDefinition.ReadAsync(client, name, cancellation) is not [{ Columns: { } mapped }])
-            return false;
-
-        // OpenSearch indexes vectors only with a setting that an index gets at its creation.
-        var columns = IndexDefinition.ColumnsOf(table);
-        var followed = mapped.ExceptBy(table.KeptColumns, column => column.Key);
-        if (!followed.All(column => JsonNode.DeepEquals(column.Value, columns[column.Key]))
-            || !IndexDefinition.VectorsOf(table).Keys.All(mapped.ContainsKey))
+        if (await IndexDefinition.ReadAsync(client, name, cancellation) is not [{ Columns: { } mapped }]
+            || !IsExtension(table, mapped))
             return false;
         await MapAsync(name, table, mapped, cancellation);
-        return true;
+        return table.Fill is not { } fill
+            || await new IndexFill(settings, client, context, name).TryRunAsync(fill, cancellation);
     }
 
     public async Task<string?> UsersPartAsync(SinkTable table, bool allowsDrops, CancellationToken cancellation)
@@ -83,6 +84,15 @@ internal sealed class SearchTables(SearchSettings settings, SearchClient client,
         await RemoveSuccessorsAsync(name, long.MaxValue, cancellation);
         if (await IndexDefinition.ReadAsync(client, name, cancellation) is [var index] && IsOwn(name, index))
             await DeleteAsync(index, cancellation);
+    }
+
+    /// <summary>OpenSearch indexes vectors only with a setting that an index gets at its creation.</summary>
+    private static bool IsExtension(SinkTable table, JsonObject mapped)
+    {
+        var columns = IndexDefinition.ColumnsOf(table);
+        var followed = mapped.ExceptBy(table.KeptColumns, column => column.Key);
+        return followed.All(column => JsonNode.DeepEquals(column.Value, columns[column.Key]))
+            && IndexDefinition.VectorsOf(table).Keys.All(mapped.ContainsKey);
     }
 
     private static bool IsOwn(string name, IndexDefinition index) => index.Name == name || VersionOf(name, index) > 0;

@@ -9,7 +9,7 @@ public static class TargetReference
     private static readonly (Alterations Alteration, string Word)[] Words =
     [
         (Alterations.AddColumn, "added"), (Alterations.DropColumn, "dropped"), (Alterations.RenameColumn, "renamed"),
-        (Alterations.WidenColumn, "widened"),
+        (Alterations.WidenColumn, "widened"), (Alterations.FillColumn, "filled with a constant"),
     ];
 
     /// <param name="text">Only products whose names contain this text are written.</param>

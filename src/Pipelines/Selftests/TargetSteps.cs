@@ -38,7 +38,11 @@ internal sealed class TargetSteps(ScratchPlace place) : ISelftestPart
         Migration("add a column", table => table with { Columns = [.. table.Columns, new(10, "added", "text")] }),
         Migration("add a column with a default", table => table with
         {
-            Columns = [.. table.Columns, new(11, "filled", "integer") { Default = "7", Fill = "7", IsFilled = true }],
+            Columns =
+            [
+                .. table.Columns,
+                new(11, "filled", "integer") { Default = "7", Fill = "7", FillJson = "7", IsFilled = true },
+            ],
         }),
         Migration("rename a column", table => Altered(table, "note", column => column with { Name = "remark" })),
         Migration("widen a column", table => Altered(table, "n", column => column with { Type = "bigint" })),

@@ -52,6 +52,10 @@ internal interface ISinkTables
     /// <summary>Begins an empty table beside the present one, and removes what earlier loads of it have left.</summary>
     Task<ITableLoad> BeginLoadAsync(SinkTable table, LoadOrder order, CancellationToken cancellation);
 
+    /// <summary>Whether an alteration can give all stored rows a record's fields exactly. It changes nothing.</summary>
+    Task<bool> CanFillAsync(SinkTable table, SinkRecord values, CancellationToken cancellation) =>
+        Task.FromResult(false);
+
     /// <summary>Follows a migration that has only <see cref="TargetLimits.Alters"/>. False orders a load.</summary>
     /// <param name="table">As it is after the migration.</param>
     Task<bool> TryAlterAsync(SinkTable table, Migration migration, CancellationToken cancellation) =>
@@ -115,6 +119,9 @@ internal sealed record SinkTable(string Topic, Client.TopicPartition Partition)
     /// <summary>The columns that the source lacks, and whose stored values must stay.</summary>
     public IReadOnlyList<string> KeptColumns { get; init; } = [];
 
+    /// <summary>In an alteration: what the old rows get in the new columns; null if those are null.</summary>
+    public RowFill? Fill { get; init; }
+
     /// <summary>The fields that the pipeline writes or has written; null if they are not known.</summary>
     public IEnumerable<string>? Written =>
         Row?.Fields?.Select(it => it.Name).Union(Known?.Names ?? []) ?? Known?.Names;
@@ -122,6 +129,10 @@ internal sealed record SinkTable(string Topic, Client.TopicPartition Partition)
     /// <summary>The fields that it has written earlier, and whose columns a load removes.</summary>
     public IEnumerable<string> Obsolete => Known?.Former.Except(KeptColumns) ?? [];
 }
+
+/// <param name="Values">Has only the filled fields, and a version between the earlier and the later records.</param>
+/// <param name="Advanced">To be called after each part of a long fill, which otherwise counts as frozen.</param>
+internal sealed record RowFill(SinkRecord Values, Action Advanced);
 
 /// <param name="Version">
 /// The offset and the version of every row. It is above all earlier records and loads of the table, and below all

@@ -63,6 +63,14 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     public bool NeedsRows(Migration migration) => migration is { After: not null, IsDeparture: false }
         && StepOf(migration) is TargetStep.Copy or TargetStep.Stop;
 
+    /// <summary>Whether the target is to give a table's old rows a migration's constants.</summary>
+    /// <exception cref="TableRefusedException">The table keeps rows that never had them, so it is copied.</exception>
+    public bool Fills(JournalTable table, Migration migration)
+    {
+        var fills = StepOf(migration) == TargetStep.Fill;
+        return fills && MayKeepRows(table) ? throw CopyFirst(table.FullName) : fills;
+    }
+
     /// <summary>Takes a migration of a followed table. Returns whether the table is to be altered now.</summary>
     /// <exception cref="TableRefusedException">It drops data without the user's consent.</exception>
     public async Task<bool> TakeAsync(Migration migration, CancellationToken cancellation)

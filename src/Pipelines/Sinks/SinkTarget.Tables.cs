@@ -1,5 +1,7 @@
 using Millrace.Client;
 using Millrace.Connect.Journal;
+using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
@@ -73,6 +75,13 @@ internal sealed partial class SinkTarget
             return;
         var tables = await TablesForAsync(table, cancellation);
         var after = WithNotes(_records.Describe(table, migration.Table, change.Record), table);
+        if (Rules.Fills(table, migration))
+        {
+            if (tables is null || _records.FillOf(table, migration, change) is not { } values
+                || !await tables.CanFillAsync(after, values, cancellation))
+                throw MigrationRules.CopyFirst(table.FullName);
+            after = after with { Fill = await NumberFillAsync(table, values, cancellation) };
+        }
         var isAltered = false;
         if (tables is not null && after.Row is not null)
         {
@@ -90,6 +99,14 @@ internal sealed partial class SinkTarget
                 CopyReason = "the target cannot alter it in place",
             };
         await _writer.OpenAsync([], cancellation);
+    }
+
+    /// <summary>A fill has its own version, so that a late write of an earlier change cannot undo it.</summary>
+    private async Task<RowFill> NumberFillAsync(JournalTable table, SinkRecord values, CancellationToken cancellation)
+    {
+        var version = await _progress.TakeAsync(table.Topic, 1, cancellation);
+        await _writer.WriteAsync(table, [new SinkItem(values.Partition, version + 1)], cancellation);
+        return new RowFill(values with { Version = version }, _writer.NoteProgress);
     }
 
     /// <summary>Call it just before the note that has a durable commit.</summary>

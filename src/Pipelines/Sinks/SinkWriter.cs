@@ -137,11 +137,14 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
     /// <param name="isSlow">See <see cref="IsInSlowCall"/>.</param>
     public async Task RunAsync(bool isSlow, Func<Task> call, CancellationToken cancellation)
     {
-        Volatile.Write(ref _busySince, Stopwatch.GetTimestamp());
+        NoteProgress();
         Interlocked.Add(ref _slowCalls, isSlow ? 1 : 0);
         await call().WaitAsync(cancellation);
         Interlocked.Add(ref _slowCalls, isSlow ? -1 : 0);
     }
+
+    /// <summary>Gives a slow call its full time again.</summary>
+    public void NoteProgress() => Volatile.Write(ref _busySince, Stopwatch.GetTimestamp());
 
     /// <exception cref="TableRefusedException">The sink tolerates no errors.</exception>
     public Task RejectAsync(JournalTable table, IReadOnlyList<RecordFailure> failures, CancellationToken cancellation)

@@ -105,6 +105,14 @@ internal sealed class TableRecords(ISink sink, ConnectorConfig config, TargetCon
         return Describe(table, after?.Schema, definition.Key, definition);
     }
 
+    /// <summary>A record of the constants that a migration gives old rows; null if a transform may change them.
+    /// </summary>
+    public SinkRecord? FillOf(JournalTable table, Migration migration, ChangeEntry change) =>
+        Describe(table, migration.Table, change.Record).Row is { } row && FilledValues.Of(migration, row) is { } values
+        && Convert(table, change.Record).Record is { } record
+            ? record with { Kind = ChangeKind.Upsert, Row = values }
+            : null;
+
     /// <summary>Returns null if a transform drops the record.</summary>
     /// <exception cref="TableRefusedException">The record cannot be converted.</exception>
     public SinkRecord? Require(JournalTable table, ChangeEntry change)

@@ -18,7 +18,8 @@ internal static class Abilities
     public const Alterations OfHistory = ~(Alterations.OfOldRows | Alterations.RenameTable);
 
     /// <summary>The tables of a source in SQL, which find their columns by ids.</summary>
-    public const Alterations OfSql = Alterations.OfColumns | Alterations.RenameTable | Alterations.RespellKey;
+    public const Alterations OfSql =
+        Alterations.OfColumns | Alterations.FillColumn | Alterations.RenameTable | Alterations.RespellKey;
 
     /// <summary>The same without a key, where all columns identify a stored row.</summary>
     public const Alterations OfKeylessSql =

@@ -13,12 +13,12 @@ internal sealed record RowShape(IReadOnlyList<Column> Columns, IReadOnlyList<int
 /// </summary>
 internal sealed class ColumnReader
 {
-    private readonly (StoredField Field, int Place)[] _columns;
+    private readonly (StoredField Field, int Place, Datum Fill)[] _columns;
     private readonly bool _isMultiset;
 
     public ColumnReader(StoredRelation relation, IEnumerable<(StoredField Field, int Place)> columns, int width)
     {
-        _columns = [.. columns];
+        _columns = [.. columns.Select(it => (it.Field, it.Place, it.Field.ReadFill()))];
         Places = Array.ConvertAll(_columns, it => it.Place);
         Array.Sort(_columns, (left, right) => left.Field.Slot - right.Field.Slot);
         _isMultiset = relation.Key is null;
@@ -52,11 +52,11 @@ internal sealed class ColumnReader
         if (_isMultiset)
             reader = new RowReader(key);
         var slot = 0;
-        foreach (var (field, place) in _columns)
+        foreach (var (field, place, fill) in _columns)
         {
             for (; slot < field.Slot && !reader.Rest.IsEmpty; slot++)
                 Skip(ref reader);
-            row[place] = reader.Rest.IsEmpty ? default : reader.Value();
+            row[place] = reader.Rest.IsEmpty ? fill : reader.Value();
             slot++;
         }
         return copies;

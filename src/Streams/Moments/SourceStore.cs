@@ -103,7 +103,7 @@ internal sealed class SourceStore(CatalogEntry source, string directory, StateLi
         var old = Open.Require(name);
         var width = old.Width;
         var fields = columns.Select(it => it.Was is null
-            ? StoredField.Of(it.Column, width++)
+            ? StoredField.Of(it.Column, width++).WithFill(it.Fill)
             : old.Require(it.Was, it.Column.Type) with { Name = it.Column.Name }).ToList();
         var key = old.Key?.Select(column => fields.FindIndex(it => it.Slot == old.Columns[column].Slot)).ToList();
         Invariant.That(key?.Contains(-1) != true);

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Values;
@@ -44,6 +45,15 @@ internal sealed record StoredRelation(IReadOnlyList<StoredField> Columns, IReadO
 /// <param name="Slot">Its place in a stored row, which it keeps when columns are added, dropped or renamed.</param>
 internal sealed record StoredField(string Name, string Form, int Slot)
 {
+    /// <summary>The value of the rows that were stored before the column was added, in Base64; null for NULL.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Fill { get; init; }
+
+    public Datum ReadFill() => Fill is null ? default : new RowReader(Convert.FromBase64String(Fill)).Value();
+
+    public StoredField WithFill(Datum value) =>
+        this with { Fill = value.IsNull ? null : Convert.ToBase64String(new RowWriter().Value(value).Span) };
+
     public static StoredField Of(Column column, int slot) => new(column.Name, FormOf(column.Type), slot);
 
     public static string FormOf(SqlType type) => type switch
@@ -57,4 +67,5 @@ internal sealed record StoredField(string Name, string Form, int Slot)
 
 /// <summary>A column after <see cref="SourceStore.Alter"/>.</summary>
 /// <param name="Was">The name of the column whose values it keeps; null for a new column.</param>
-internal sealed record AlteredColumn(Column Column, string? Was);
+/// <param name="Fill">What the stored rows have in a new column.</param>
+internal sealed record AlteredColumn(Column Column, string? Was, Datum Fill = default);

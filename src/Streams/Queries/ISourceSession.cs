@@ -56,12 +56,15 @@ internal sealed record RowChanged(string Table, Datum[]? Before, Datum[]? After)
 
 internal sealed record TableTruncated(string Table) : TableChange(Table);
 
-/// <summary>Creates, renames or alters a table. Columns keep their values by their ids; new ones are NULL.</summary>
+/// <summary>Creates, renames or alters a table. Columns keep their values by their ids.</summary>
 /// <param name="Definition">Null drops the table.</param>
 internal sealed record TableDefined(string Table, CapturedTable? Definition) : TableChange(Table)
 {
     /// <summary>With a definition, it has the columns and the key of the later rows.</summary>
     public Relation? Layout { get; init; }
+
+    /// <summary>A row with the values that the stored rows get in the new columns; null if those are NULL.</summary>
+    public Datum[]? Fill { get; init; }
 }
 
 /// <summary>Gives a table the definition and the rows of a copy. Views get only the difference.</summary>

@@ -82,6 +82,16 @@ internal sealed class ChangeDecoder
             : change.Operation == ChangeOperation.Delete ? DecodeDelete(record) : DecodePut(record, change);
     }
 
+    /// <summary>Returns a row that has only these fields; null if a value does not fit its column.</summary>
+    public Datum[]? DecodeFields(Struct values)
+    {
+        var row = NewRow();
+        _misfits.Clear();
+        _fields.Placeholders = null;
+        Read(_fields, values, verbatim: null, row);
+        return _misfits.Count == 0 ? row : null;
+    }
+
     private static byte[]? HeaderOf(ReadRecord record, string name) =>
         record.Headers.Count == 0 ? null : record.Header(name);
 

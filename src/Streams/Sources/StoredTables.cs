@@ -59,8 +59,8 @@ internal sealed class StoredTables
             case TableDefined { Definition: { } definition, Layout: { } layout } when table is null:
                 _store.Create(Define(null, definition), layout.Columns, PlannedView.KeyOf(layout));
                 break;
-            case TableDefined { Definition: { } definition, Layout: { } layout }:
-                Alter(table, definition, layout);
+            case TableDefined { Definition: { } definition, Layout: { } layout, Fill: var fill }:
+                Alter(table, definition, layout, fill);
                 break;
             case TableDefined when table is not null:
                 Remove(table); // Its rows stay for as long as the catalog has the table.
@@ -132,10 +132,11 @@ internal sealed class StoredTables
             rows.Put(after);
     }
 
-    private void Alter(Table table, CapturedTable definition, Relation layout)
+    private void Alter(Table table, CapturedTable definition, Relation layout, Datum[]? fill)
     {
         var rows = _store.Open.Require(table.Rows);
-        var columns = layout.Columns.Select(column => new AlteredColumn(column, FormerName(column.Name))).ToList();
+        var columns = layout.Columns
+            .Select((column, i) => new AlteredColumn(column, FormerName(column.Name), fill?[i] ?? default)).ToList();
         var key = PlannedView.KeyOf(layout)?.Select(index => columns[index].Was) ?? [];
         if (columns.Exists(it => it.Was is not null && !Holds(rows, it.Was, it.Column))
             || !key.ToHashSet().SetEquals(rows.Key?.Select(index => rows.Columns[index].Name) ?? []))

@@ -32,7 +32,7 @@ internal sealed partial class TableDescriptions(DatabaseFacts facts)
         return table.Creation is { Table: var definition } ? Defined(plain, definition, earlier) : plain;
     }
 
-    /// <summary>Returns null if the stored rows do not become the new ones by renaming, dropping and adding NULLs.
+    /// <summary>Returns null if the stored rows do not become the new ones by renaming, dropping and adding constants.
     /// </summary>
     public CapturedTable? After(Migration migration, ChangeEntry entry, CapturedTable stored)
     {

@@ -7,6 +7,7 @@ using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sources;
+using Millrace.Streams.Values;
 using CaptureTopics = Millrace.Connect.Sources.Io.Topics;
 
 namespace Millrace.Web.Sources;
@@ -172,8 +173,15 @@ internal sealed class TablesTarget : ITarget
             ?? throw CopyOf(name, "a migration may have changed its rows");
         if (migration.RenamesTable)
             await EnsureTopicsAsync([table], cancellation);
-        return Defined(name, _tables[table.FullName] = table);
+        var fill = !migration.Changes.HasFlag(Alterations.FillColumn) ? null
+            : FillOf(migration, table) ?? throw CopyOf(name, "a new column's default does not fit its type here");
+        return Defined(name, _tables[table.FullName] = table) with { Fill = fill };
     }
+
+    private static Datum[]? FillOf(Migration migration, CapturedTable table) =>
+        FilledValues.Of(migration, table.Row) is { } values
+            ? new ChangeDecoder(table, hasDocuments: false).DecodeFields(values)
+            : null;
 
     private static TableDefined Defined(string name, CapturedTable table) =>
         new(name, table) { Layout = TableLayouts.RelationOf(table) };

@@ -126,8 +126,10 @@ internal sealed class TableMigrations(
             await MakeRoomAsync(seen, cancellation);
         var (table, migration) = TableStep.Of(known, seen, tightening, _publisher.Hidden);
         if (migration is not null)
-            await PublishAsync(
-                migration with { Prerequisites = objects?.StatementsFor(seen.State) ?? [] }, schema, cancellation);
+        {
+            migration = migration with { Prerequisites = objects?.StatementsFor(seen.State) ?? [] };
+            await PublishAsync(EventFills.AddTo(migration, schema), schema, cancellation);
+        }
         Store(Tables.SetItem(table.Oid, table));
     }
 

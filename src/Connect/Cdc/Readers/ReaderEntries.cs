@@ -147,7 +147,7 @@ internal sealed class ReaderEntries(
             return migration;
         var columns = table.Columns.Select(column =>
             column.IsFilled && _columns.Hidden.RuleOf(table, column.Name) is not null
-                ? column with { Fill = null, IsFilled = false, IsRewritten = true } : column);
+                ? column with { Fill = null, FillJson = null, IsFilled = false, IsRewritten = true } : column);
         return migration with { After = table with { Columns = [.. columns] } };
     }
 }

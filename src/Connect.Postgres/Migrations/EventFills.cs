@@ -1,0 +1,45 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Millrace.Connect.Cdc;
+using Millrace.Schemas.Json;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Connect.Postgres.Migrations;
+
+/// <summary>Gives a migration's new columns their <see cref="ColumnDefinition.FillJson"/>. Pure.</summary>
+internal static partial class EventFills
+{
+    /// <param name="schema">Writes the table's events after the migration.</param>
+    public static Migration AddTo(Migration migration, TableSchema schema)
+    {
+        var columns = migration.Table.Columns.Select(column => column with { FillJson = JsonOf(column, schema) });
+        return migration with { After = migration.Table with { Columns = [.. columns] } };
+    }
+
+    private static string? JsonOf(ColumnDefinition column, TableSchema schema)
+    {
+        if (column is not { IsFilled: true, Fill: { } text } || !StableType().IsMatch(column.BaseType ?? column.Type)
+            || schema.Columns.FirstOrDefault(it => it.Name == column.Name) is not { Constant: null } captured
+            || captured.FieldName != column.Name)
+            return null;
+        var output = new JsonOutput();
+        try
+        {
+            captured.Type.Write(Encoding.UTF8.GetBytes(text), output);
+        }
+        catch (Exception e) when (e is FormatException or OverflowException)
+        {
+            return null; // The copy reports the value, if any row has it.
+        }
+        var isExact = output is { IsInexact: false, Loss: null, UnmappedByte: null };
+        return isExact && !output.Written.SequenceEqual("null"u8) ? Encoding.UTF8.GetString(output.Written) : null;
+    }
+
+    /// <summary>
+    /// The types, and their arrays, that have the same text in the catalog's session as in the stream. That session has
+    /// another IntervalStyle and search_path.
+    /// </summary>
+    [GeneratedRegex(@"\A(boolean|smallint|integer|bigint|real|double|numeric|text|character|bytea|uuid|date|time"
+        + @"|timestamp|jsonb?|enum)(\z|[ (\[])")]
+    private static partial Regex StableType();
+}
