@@ -230,6 +230,11 @@ internal sealed class Migrator(
                 steps.Add(step);
         }
 
+        // A job that creates an empty table and then attaches it drops no data.
+        if (pipeline is not null && run.Migration.IsAttached && existing is not null
+            && !await database.HasRowsAsync(existing.Name, cancellation))
+            steps = steps.ConvertAll(step => step with { Drops = null });
+
         // Only a copy reads the capture's settings again, which may have made the target an archive.
         if (pipeline is not null && steps.Exists(it => it.MayRound || it.NeedsSourceRows))
             throw LeftToCopy(run, "it does not keep the values of the old rows");

@@ -74,6 +74,15 @@ internal sealed class Drops(
             await Kept.SetAsync(table.Name, null, cancellation);
     }
 
+    /// <inheritdoc cref="RowCounter"/>
+    public async Task<long?> CountAsync(string table, CancellationToken cancellation)
+    {
+        long? rows = 0;
+        foreach (var holder in HoldersOf(table))
+            rows += await count(holder, cancellation);
+        return rows;
+    }
+
     /// <summary>Whether a table has a new column of a name under which the target keeps other values.</summary>
     public bool ReusesName(TableDefinition table) =>
         Kept.Of(table.FullName)?.Columns.Any(name => table.Find(name) is not null) == true;
@@ -195,9 +204,7 @@ internal sealed class Drops(
             await Kept.KeepAsync(holder.Names.FullName, data, cancellation);
         if (verdict != Verdict.Ask)
             return;
-        long? rows = 0;
-        foreach (var holder in holders)
-            rows += await count(holder, cancellation);
+        var rows = await CountAsync(table.Former ?? table.Name, cancellation);
         if (rows == 0 && removal == Removal.DroppedPartition)
             return;
         throw new TableRefusedException(table.Name,

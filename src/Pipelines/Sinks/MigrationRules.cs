@@ -78,7 +78,10 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
         if (migration.IsDeparture)
             return false;
         var name = migration.Table.FullName;
-        await Drops.TakeAsync(new(migration.Before?.FullName ?? name), migration, cancellation);
+        if (migration.IsAttached && await Drops.CountAsync(name, cancellation) == 0)
+            owners.Retire(name, TableFate.Dropped); // An empty table that becomes a partition needs no consent.
+        else
+            await Drops.TakeAsync(new(migration.Before?.FullName ?? name), migration, cancellation);
         if (migration.After is { } after && !NeedsRows(migration) && Drops.ReusesName(after))
             throw new TableRefusedException(name, $"table {name} reuses the name of a dropped column")
             {

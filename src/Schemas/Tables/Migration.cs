@@ -23,6 +23,9 @@ internal sealed record Migration(string Product, TableDefinition? Before, TableD
     /// <summary>Marks the last event in the topic of a table's old name. The next event renames it.</summary>
     public bool IsDeparture { get; init; }
 
+    /// <summary>For a drop: whether the table has only become a partition of another captured table.</summary>
+    public bool IsAttached { get; init; }
+
     /// <summary>Whether the table's rows follow again, as those of an incremental snapshot.</summary>
     public bool IsBackfilled { get; init; }
 

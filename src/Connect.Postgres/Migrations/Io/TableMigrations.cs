@@ -88,7 +88,7 @@ internal sealed class TableMigrations(
     public async Task PublishAsync(List<uint> gone, List<Description> changed, CancellationToken cancellation)
     {
         foreach (var oid in gone)
-            await DropAsync(oid, cancellation);
+            await DropAsync(oid, isAttached: changed.Exists(it => HasPartition(it.Table, oid)), cancellation);
 
         // A known table may give up the name of an index or a sequence that a new one takes.
         changed = [.. changed.OrderBy(it => !Tables.ContainsKey(it.Table.Oid)).ThenBy(it => it.Table.Oid)];
@@ -142,7 +142,7 @@ internal sealed class TableMigrations(
         foreach (var other in Tables.Values.Where(other => other.Oid != table.Oid))
         {
             if (HasPartition(table, other.Oid))
-                await DropAsync(other.Oid, cancellation);
+                await DropAsync(other.Oid, isAttached: true, cancellation);
             else if (HasPartition(other, table.Oid))
                 await ChangeAsync(other, other.State with
                 {
@@ -158,7 +158,7 @@ internal sealed class TableMigrations(
     {
         if (await catalog.CapturedAsync([table.Oid], cancellation) is not [var found])
         {
-            await DropAsync(table.Oid, cancellation);
+            await DropAsync(table.Oid, isAttached: false, cancellation);
             return;
         }
         var isFree = Tables.Values.All(other => other.State.FullName != found.FullName);
@@ -170,12 +170,12 @@ internal sealed class TableMigrations(
         new Description(table with { State = state, Fingerprint = null }, WithoutColumns(table.Oid, state), null),
         Tightening.None, cancellation);
 
-    private async Task DropAsync(uint oid, CancellationToken cancellation)
+    private async Task DropAsync(uint oid, bool isAttached, CancellationToken cancellation)
     {
         if (!Tables.TryGetValue(oid, out var table))
             return;
-        await PublishAsync(new Migration(TableStep.Product, table.State, null), WithoutColumns(oid, table.State),
-            cancellation);
+        var drop = new Migration(TableStep.Product, table.State, null) { IsAttached = isAttached };
+        await PublishAsync(drop, WithoutColumns(oid, table.State), cancellation);
         _checked.Remove(oid);
         Store(Tables.Remove(oid));
     }

@@ -36,6 +36,16 @@ internal sealed class UnreadTables(NpgsqlConnection sql)
         WHERE c.oid = ANY ($1::oid[]) AND c.relfilenode IN (0, c.oid)
         """;
 
+    /// <summary>
+    /// Being empty is not enough, because the stream may have rows that were removed without events. TRUNCATE gives a
+    /// table another file, and a VACUUM that empties the file leaves a free space map.
+    /// </summary>
+    private const string NeverHadRowsSql = """
+        SELECT bool_and(relkind = 'p' OR (relkind = 'r' AND relpersistence = 'p' AND relfilenode = oid
+            AND pg_relation_size(oid) + pg_relation_size(oid, 'fsm') = 0) IS TRUE)
+        FROM pg_class WHERE oid = ANY ($1::oid[])
+        """;
+
     /// <param name="before">The stored state, with its coverage.</param>
     /// <param name="all">All tables.</param>
     /// <param name="tables">The chosen tables that are published now.</param>
@@ -57,6 +67,9 @@ internal sealed class UnreadTables(NpgsqlConnection sql)
         var read = unread.Select(u => u.Table).Concat(moved).Select(t => t.Oid).ToHashSet();
         foreach (var partition in moved.Where(p => !p.Ancestors.Any(read.Contains)))
         {
+            var tree = partitions.Where(p => p.Ancestors.Contains(partition.Oid)).Append(partition);
+            if (await NeverHadRowsAsync(tree, cancellation))
+                continue;
             await using var bounds = new NpgsqlCommand($"SELECT pg_get_partition_constraintdef({partition.Oid})", sql);
             unread.Add(new UnreadTable(roots[partition.Ancestors.First(roots.ContainsKey)])
             {
@@ -82,6 +95,13 @@ internal sealed class UnreadTables(NpgsqlConnection sql)
             }
             return false;
         }
+    }
+
+    private async Task<bool> NeverHadRowsAsync(IEnumerable<TableDescription> tables, CancellationToken cancellation)
+    {
+        await using var command = new NpgsqlCommand(NeverHadRowsSql, sql);
+        command.Parameters.Add(new NpgsqlParameter { Value = tables.Select(t => (long)t.Oid).ToArray() });
+        return await command.ExecuteScalarAsync(cancellation) is true;
     }
 
     /// <summary>Whether the tables and their ancestors were created in their present schema, and as partitions. Those
