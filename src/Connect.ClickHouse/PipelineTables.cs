@@ -30,13 +30,13 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
         var old = await ddl.Catalog.FindAsync(name, cancellation);
         if (old is not null && table.KeptColumns is not [])
             return new InPlaceLoad(session, ddl, await AlterInPlaceAsync(old, table, cancellation), order.Version);
-        var hasReplicas = old?.Engine.StartsWith("Replicated", StringComparison.Ordinal) == true;
-        if (hasReplicas && !(await ddl.Catalog.DatabaseAsync(cancellation)).IsReplicated)
+        if (old is not null && !await CanCloneAsync(old, cancellation))
             throw new ConnectorException($"table {name} has replicas that a swap of tables would not reach",
                 "use a database with ENGINE = Replicated");
         var staged = old is null && order.IsFirst ? name : $"{StagePrefixOf(name)}{order.Version}";
+        var model = old ?? await FormerAsync(order, cancellation);
         if (table.Row is { } row)
-            await StageAsync(staged, old, SourceColumn.AllOf(row, table.Key), table.Key, cancellation);
+            await StageAsync(staged, model, SourceColumn.AllOf(row, table.Key), table.Key, cancellation);
         else if (old is not null)
             await ddl.CreateLikeAsync(staged, old, cancellation);
 
@@ -122,8 +122,11 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
         if (table.Find(column.Name) is not { } present)
             return migration.Added.Any(
                 added => column.Name == added.Name || column.Name == SourceColumn.PresencePrefix + added.Name);
-        if (!TableDdl.IsOutdated(present, column))
-            return true;
+        return !TableDdl.IsOutdated(present, column) || IsWider(column, present);
+    }
+
+    private static bool IsWider(SourceColumn column, ColumnEntry present)
+    {
         var (from, to) = (ColumnType.Parse(present.Type), ColumnType.Parse(column.FullType));
         return from.Parts.Count == 0 && !from.IsUnsigned && to.Logical.Covers(from.Logical)
             && (to.IsNullable || !from.IsNullable);
@@ -150,6 +153,20 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
         return await ddl.TryAlterAsync(old, clauses, cancellation) ?? old;
     }
 
+    /// <summary>
+    /// The table whose definition a renamed one gets; null if there is none. A load would leave the user's stored
+    /// columns empty, so a table that has any passes nothing on.
+    /// </summary>
+    private async Task<Table?> FormerAsync(LoadOrder order, CancellationToken cancellation) =>
+        order.FormerTopic is { } topic
+        && await ddl.Catalog.FindAsync(session.Settings.TableOf(topic), cancellation) is { } former
+        && !former.Columns.Any(it => it is { Source: null, IsStored: true } && !former.IsOfEngine(it.Name))
+        && await CanCloneAsync(former, cancellation) ? former : null;
+
+    private async Task<bool> CanCloneAsync(Table table, CancellationToken cancellation) =>
+        !table.Engine.StartsWith("Replicated", StringComparison.Ordinal)
+        || (await ddl.Catalog.DatabaseAsync(cancellation)).IsReplicated;
+
     private async Task DropStagedAsync(string table, CancellationToken cancellation)
     {
         foreach (var staged in (await ddl.Catalog.IdsAsync(StagePrefixOf(table), cancellation)).Keys)
@@ -166,7 +183,10 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
             if (isPreparedByUser || (oldKey.SetEquals(key) && !columns.Exists(column => old.IsOfEngine(column.Name))))
             {
                 old.RequireKey(key);
-                var like = await ddl.CreateLikeAsync(staged, old, cancellation);
+                var widened = columns.FindAll(column => old.Find(column.Name) is { Places: true } present
+                    && TableDdl.IsOutdated(present, column) && IsWider(column, present));
+                var like = await ddl.TryCreateWiderAsync(staged, old, widened, cancellation)
+                    ?? await ddl.CreateLikeAsync(staged, old, cancellation);
                 if (await ddl.TryAlterAsync(like, TableDdl.Difference(like, columns), cancellation) is not null)
                     return;
                 await ddl.DropAsync(staged, cancellation);

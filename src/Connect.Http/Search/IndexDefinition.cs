@@ -76,7 +76,7 @@ internal sealed record IndexDefinition(string Name, JsonNode Body)
 
     public bool Maps(string name) => Body["mappings"]?["properties"]?[name] is not null;
 
-    /// <summary>The request that creates the index's successor.</summary>
+    /// <summary>The request that creates the index's successor. A renamed column takes its mapping along.</summary>
     public JsonObject SuccessorFor(SinkTable table)
     {
         var (mappings, columns) = (Body["mappings"]?.DeepClone() ?? new JsonObject(), ColumnsOf(table));
@@ -88,6 +88,12 @@ internal sealed record IndexDefinition(string Name, JsonNode Body)
                 : columns.ContainsKey(name) && IsGuessed(mapping);
             if (isOutdated)
                 properties.Remove(name);
+        }
+        foreach (var (name, formerNames) in table.Known?.Renamed ?? [])
+        {
+            if (!Maps(name) && formerNames.LastOrDefault(Maps) is { } former
+                && JsonNode.DeepEquals(Columns?[former], columns[name]))
+                properties[name] = Body["mappings"]?["properties"]?[former]?.DeepClone();
         }
         var settings = (Body["settings"] as JsonObject ?? [])
             .Where(it => !OwnSettings.Any(own => it.Key.StartsWith($"index.{own}", StringComparison.Ordinal)))

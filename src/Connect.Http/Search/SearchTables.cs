@@ -28,7 +28,8 @@ internal sealed class SearchTables(SearchSettings settings, SearchClient client,
         var replaced = present is [var only] && IsOwn(name, only) && !(order.IsFirst && only.Columns is null)
             && !settings.Merges && table.KeptColumns is [] ? only : null;
         var index = replaced is null ? name : $"{name}{Infix}{order.Version}";
-        var uuid = await CreateAsync(index, replaced?.SuccessorFor(table) ?? [], table, cancellation);
+        var model = present is [] ? await FormerAsync(order, cancellation) : replaced;
+        var uuid = await CreateAsync(index, model?.SuccessorFor(table) ?? [], table, cancellation);
         await MapAsync(index, table, table.KeptColumns is [] ? null : present.FirstOrDefault()?.Columns, cancellation);
 
         // Dead letters are written by one thread.
@@ -47,6 +48,8 @@ internal sealed class SearchTables(SearchSettings settings, SearchClient client,
                 await MoveAliasesAsync(name, replaced.Name, index, swapping);
             else if (count != rows || !order.IsFirst)
                 await SweepAsync(index, order.Version, swapping);
+            if (present is [] || replaced is not null)
+                await InheritAliasesAsync(order, index, swapping);
         });
     }
 
@@ -161,6 +164,29 @@ internal sealed class SearchTables(SearchSettings settings, SearchClient client,
             actions.Add(new { add });
         }
         await client.SendAsync(HttpMethod.Post, "_aliases", new { actions }, cancellation);
+    }
+
+    /// <summary>The pipeline's own index of a renamed table's former name; null if there is none.</summary>
+    private async Task<IndexDefinition?> FormerAsync(LoadOrder order, CancellationToken cancellation) =>
+        _isManaged && order.FormerTopic is { } topic && settings.IndexOf(topic) is var name
+        && await IndexDefinition.ReadAsync(client, name, cancellation) is [var index] && IsOwn(name, index)
+            ? index : null;
+
+    /// <summary>Moves the user's aliases of a renamed table to its new index, in one atomic request.</summary>
+    private async Task InheritAliasesAsync(LoadOrder order, string index, CancellationToken cancellation)
+    {
+        if (await FormerAsync(order, cancellation) is not { } former)
+            return;
+        var actions = new List<object>();
+        foreach (var (alias, add) in former.Aliases.Where(it => !IsOwn(it.Key, former)))
+        {
+            add!["index"] = index;
+            add["alias"] = alias;
+            actions.Add(new { remove = new { index = former.Name, alias } });
+            actions.Add(new { add });
+        }
+        if (actions.Count > 0)
+            await client.SendAsync(HttpMethod.Post, "_aliases", new { actions }, cancellation);
     }
 
     private async Task SweepAsync(string index, long version, CancellationToken cancellation)

@@ -119,7 +119,7 @@ internal sealed class Drops(
         var name = table.Names.FullName;
         if ((usersPart ?? Kept.Of(name)?.Describe(name)) is not { } part)
             return false;
-        ReportRenamed(name, $", because only that has {part}");
+        ReportRenamed(name, $", because it has {part}");
         await owners.AbandonAsync(table, cancellation);
         await Kept.SetAsync(name, null, cancellation);
         return true;

@@ -142,4 +142,7 @@ internal sealed record LoadOrder(long Version)
 {
     /// <summary>Whether the table was never complete, so that no reader relies on it. It may still have rows.</summary>
     public bool IsFirst { get; init; }
+
+    /// <summary>For a renamed table: the topic that names its former table, whose definition it continues.</summary>
+    public string? FormerTopic { get; init; }
 }

@@ -20,6 +20,12 @@ internal sealed record KnownColumns(string? TableId, Dictionary<string, int> Ids
     /// <summary>The names that its columns had earlier. Any other column in the target is the user's.</summary>
     public IReadOnlyList<string> Former { get; init; } = [];
 
+    /// <summary>The earlier names of each renamed column, with the latest last, by its present name.</summary>
+    public Dictionary<string, string[]> Renamed { get; init; } = [];
+
+    /// <summary>The earlier full names of the table.</summary>
+    public IReadOnlyList<string> FormerTables { get; init; } = [];
+
     /// <summary>Each key that it has had, with the present one last. Release 0.5.0 stored none.</summary>
     public IReadOnlyList<KeyPart[]> Keys { get; init; } = [];
 
@@ -41,6 +47,8 @@ internal sealed record KnownColumns(string? TableId, Dictionary<string, int> Ids
         return new(later.Id, ids)
         {
             Former = [.. Names.Except(ids.Keys)],
+            Renamed = Renamed.Where(it => ids.ContainsKey(it.Key)).ToDictionary(),
+            FormerTables = FormerTables,
             Keys = key is [] ? Keys : [.. Keys.Where(earlier => !earlier.SequenceEqual(key)), key],
             HasOldKeys = HasOldKeys || (key is not [] && Keys is [.., var last] && !last.SequenceEqual(key)),
             Partitions = TablePartitions.Of(later),
@@ -50,8 +58,13 @@ internal sealed record KnownColumns(string? TableId, Dictionary<string, int> Ids
     public KnownColumns Then(Migration migration)
     {
         var next = (Keys is [] && migration.Before is { } before ? Then(before) : this).Then(migration.Table);
+        foreach (var (old, now) in migration.Kept.Where(it => it.Old.Name != it.New.Name))
+            next.Renamed[now.Name] = [.. Renamed.GetValueOrDefault(old.Name, []).Except([old.Name]), old.Name];
         return next with
         {
+            FormerTables = migration is { RenamesTable: true, Before.FullName: var former }
+                ? [.. FormerTables.Union([former])]
+                : FormerTables,
             HasOldKeys = next.HasOldKeys || migration.ReplacesKeys,
             Partitions = TablePartitions.After(Partitions, migration),
         };

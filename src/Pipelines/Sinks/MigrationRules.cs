@@ -59,6 +59,10 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     public bool IsForeign(OwnedTable table, CopyOrder order) => !owners.IsKnown(table.Place)
         && (order.Foreign.Contains(table.Names.FullName) || order.NewNames.Contains(table.Names.FullName));
 
+    /// <summary>The table that has a renamed table's rows until its copy; null if there is none.</summary>
+    public OwnedTable? PredecessorOf(string table) => owners.Tables.LastOrDefault(
+        it => it.Fate == TableFate.Renamed && Known.Of(table)?.FormerTables.Contains(it.Names.FullName) == true);
+
     /// <summary>A stop is waived for a table without rows, which is then copied.</summary>
     public bool NeedsRows(Migration migration) => migration is { After: not null, IsDeparture: false }
         && StepOf(migration) is TargetStep.Copy or TargetStep.Stop;

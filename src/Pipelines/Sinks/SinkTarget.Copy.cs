@@ -73,6 +73,11 @@ internal sealed partial class SinkTarget
         return filled;
     }
 
+    /// <summary>A table that others also write keeps its aliases, so it passes nothing on.</summary>
+    private async Task<string?> FormerTopicAsync(JournalTable table, CancellationToken cancellation) =>
+        Rules.PredecessorOf(table.FullName) is { RoutedTopic: var topic }
+        && await _places.FindOtherAsync(_writer.Current.TargetOf(topic, null), cancellation) is null ? topic : null;
+
     private async Task OverwriteAsync(
         ViewTable source, CopyOrder order, bool isFilled, Retention retention, CancellationToken cancellation)
     {
@@ -217,7 +222,11 @@ internal sealed partial class SinkTarget
                     continue;
                 }
                 var version = await target._progress.TakeAsync(table.Topic, 1, cancellation);
-                var load = new LoadOrder(version) { IsFirst = order.Incomplete.Contains(table.FullName) };
+                var load = new LoadOrder(version)
+                {
+                    IsFirst = order.Incomplete.Contains(table.FullName),
+                    FormerTopic = await target.FormerTopicAsync(table, cancellation),
+                };
                 var noted = target.WithNotes(target._records.Describe(described), table);
                 _loaders.Add(new TableLoader(target._writer, order, described, load)
                 {
