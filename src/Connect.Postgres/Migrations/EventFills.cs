@@ -31,7 +31,7 @@ internal static partial class EventFills
         {
             return null; // The copy reports the value, if any row has it.
         }
-        var isExact = output is { IsInexact: false, Loss: null, UnmappedByte: null };
+        var isExact = output is { IsInexact: false, UnmappedByte: null };
         return isExact && !output.Written.SequenceEqual("null"u8) ? Encoding.UTF8.GetString(output.Written) : null;
     }
 

@@ -22,6 +22,6 @@ internal static class FilledValues
             fields.Add(field);
             values.Add(reader.ReadLiteral(field, Encoding.UTF8.GetBytes(column.FillJson)));
         }
-        return new Struct(Schema.Struct("filled", null, fields), [.. values]);
+        return new Struct(Schema.Struct("filled", null, fields), values);
     }
 }

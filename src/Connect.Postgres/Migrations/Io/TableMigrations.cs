@@ -128,7 +128,11 @@ internal sealed class TableMigrations(
         if (migration is not null)
         {
             migration = migration with { Prerequisites = objects?.StatementsFor(seen.State) ?? [] };
-            await PublishAsync(EventFills.AddTo(migration, schema), schema, cancellation);
+
+            // A skipped number is a column that came and went, whose streamed values may pass for a new column's.
+            if (output.TakesFills && seen.LastNumber - known?.LastNumber == migration.Added.Count())
+                migration = EventFills.AddTo(migration, schema);
+            await PublishAsync(migration, schema, cancellation);
         }
         Store(Tables.SetItem(table.Oid, table));
     }

@@ -197,6 +197,12 @@ internal interface IChangeOutput
     /// <summary>Whether incremental snapshots have rows left to read. Any task may ask.</summary>
     bool HasPendingReads { get; }
 
+    /// <summary>
+    /// Whether a journal's migrations may have values for targets to fill. A node of release 0.5.0 would read such a
+    /// column of SQL's tables as NULL.
+    /// </summary>
+    bool TakesFills => false;
+
     /// <summary>Whether an incremental snapshot has rows of a table left to read.</summary>
     bool HasPendingReadOf(string table);
 

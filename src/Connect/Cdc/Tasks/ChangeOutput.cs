@@ -54,6 +54,8 @@ internal sealed class ChangeOutput : IChangeOutput
 
     public bool HasPendingReads => _head.Queue.Tables.Count > 0;
 
+    public bool TakesFills => _publisher.WritesRows;
+
     public long CommitMicros { set => _position.CommitMicros = value; }
 
     public ulong CommitOrder { set => _position.CommitOrder = value; }
