@@ -16,6 +16,9 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
         CREATE TABLE e2 PARTITION OF e DEFAULT; INSERT INTO e VALUES (1), (2)
         """;
 
+    /// <summary>Makes a default volatile, so that no target can fill it without a copy.</summary>
+    private const string Volatile = "+ 0 * random()";
+
     private readonly string _name = "k" + Guid.NewGuid().ToString("N")[..8];
     private MillraceServer? _server;
 
@@ -55,7 +58,7 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
         await SqlAsync("DROP TABLE e1");
         Assert.Matches($@"(?s)e1\), from at most 2 rows.*{_name} --keep-dropped'", await CommandAsync(1, "verify"));
         await CommandAsync(0, "alter", "--keep-dropped");
-        await SqlAsync("ALTER TABLE t ADD n int DEFAULT 5; ALTER TABLE e ADD n int DEFAULT 5");
+        await SqlAsync($"ALTER TABLE t ADD n int DEFAULT 5 {Volatile}; ALTER TABLE e ADD n int DEFAULT 5");
         await CommandAsync(1, "verify");
         await RequireAsync(store, "a(id=1) e(id=1) e(id=2 n=5) t(id=1 n=5 old=7) t(id=2 n=5)");
         var status = await CommandAsync(0, "status");
@@ -123,10 +126,11 @@ public sealed class StoreDropTests(Servers servers) : IAsyncLifetime
         await store.CommitAsync(new Insert(new Table(0, "t", KeyKind.Number), 9, new() { ["n"] = 9, ["a"] = "mine" }));
 
         // The new row does not hide the user's, and no delete is lost in or after a migration's transaction.
-        await SqlAsync("ALTER TABLE t ADD b int DEFAULT 5; INSERT INTO t VALUES (5)");
+        await SqlAsync($"ALTER TABLE t ADD b int DEFAULT 5 {Volatile}; INSERT INTO t VALUES (5)");
         await RequireAsync(store, "t(a=a3 b=5 n=3) t(a=a4 b=5 n=4) t(a=mine n=9) t(b=5 n=5)");
         await CommandAsync(0, "pause");
-        await SqlAsync("ALTER TABLE t ADD c int DEFAULT 6; DELETE FROM t WHERE n = 3; UPDATE t SET b = NULL");
+        await SqlAsync(
+            $"ALTER TABLE t ADD c int DEFAULT 6 {Volatile}; DELETE FROM t WHERE n = 3; UPDATE t SET b = NULL");
         await SqlAsync("DELETE FROM t WHERE n = 5");
         await CommandAsync(0, "resume");
         await RequireAsync(store, "t(a=a4 c=6 n=4) t(a=mine n=9)");

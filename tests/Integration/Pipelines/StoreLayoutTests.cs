@@ -1,0 +1,65 @@
+using Millrace.Integration.Connect;
+using Millrace.Integration.Sinks.Stores;
+
+namespace Millrace.Integration.Pipelines;
+
+/// <summary>What a user has given a table in a store outlives renames and a wider key.</summary>
+public sealed class StoreLayoutTests(Servers servers)
+{
+    private const string Schema = """
+        CREATE TABLE orders (id int PRIMARY KEY, name text NOT NULL, made date NOT NULL);
+        INSERT INTO orders VALUES (1, 'Keyboard', '2024-02-29')
+        """;
+
+    [Fact]
+    public async Task ClickHouseKeepsItsPartitionsOrderAndTtl()
+    {
+        await using var target = await StoreTarget.StartAsync(new ClickHouseTarget());
+        await using var scene = await StepScene.StartAsync(servers, Schema);
+        await target.QueryAsync("""
+            CREATE TABLE orders (id Int32 CODEC(ZSTD), name LowCardinality(String), made Date, _version UInt64,
+                _is_deleted UInt8) ENGINE = ReplacingMergeTree(_version, _is_deleted)
+            PARTITION BY toYYYYMM(made) ORDER BY (name, id) TTL made + INTERVAL 70 YEAR
+            """);
+        var layout = await LayoutAsync("orders");
+        await scene.ReplicateAsync(target.UrlOf());
+
+        await scene.ChangeAsync("ALTER TABLE orders ALTER id TYPE bigint; UPDATE orders SET id = 5000000000");
+        Assert.Equal(layout, await LayoutAsync("orders"));
+        await scene.ChangeAsync("ALTER TABLE orders RENAME TO sales");
+        Assert.Equal(layout, await LayoutAsync("sales"));
+        Assert.Equal("5000000000\tKeyboard", await target.QueryAsync("SELECT id, name FROM sales FINAL"));
+        await scene.CommandAsync(0, "delete");
+
+        Task<string> LayoutAsync(string table) =>
+            target.QueryAsync($"SELECT engine_full FROM system.tables WHERE name = '{table}'");
+    }
+
+    [Fact(Explicit = true)]
+    public async Task SearchKeepsItsAnalyzerAndAlias()
+    {
+        await using var target = await StoreTarget.StartAsync(new SearchTarget());
+        await using var scene = await StepScene.StartAsync(servers, Schema);
+        await target.SendAsync(HttpMethod.Put, "shop_orders", """
+            {"aliases": {"app": {}}, "mappings": {"properties": {"name": {"type": "text", "analyzer": "prefix"}}},
+             "settings": {"analysis": {"filter": {"edge": {"type": "edge_ngram", "min_gram": 3, "max_gram": 9}},
+               "analyzer": {"prefix": {"tokenizer": "standard", "filter": ["lowercase", "edge"]}}}}}
+            """);
+        await scene.ReplicateAsync($"opensearch://127.0.0.1:{target.Port}/shop?sslmode=disable");
+        Assert.Equal(1, await CountAsync("name:key"));
+
+        await scene.ChangeAsync("ALTER TABLE orders RENAME name TO title");
+        Assert.Equal(1, await CountAsync("title:key"));
+        await scene.ChangeAsync("ALTER TABLE orders RENAME TO sales; ALTER TABLE sales RENAME title TO label");
+        await scene.ChangeAsync("INSERT INTO sales VALUES (2, 'Keypad', '2024-03-01')");
+        Assert.Equal(2, await CountAsync("label:key"));
+        Assert.Equal(2, await CountAsync("*"));
+        await scene.CommandAsync(0, "delete");
+
+        async Task<int?> CountAsync(string query)
+        {
+            await target.SendAsync(HttpMethod.Post, "app/_refresh");
+            return (int?)(await target.SendAsync(HttpMethod.Get, $"app/_count?q={query}"))["count"];
+        }
+    }
+}

@@ -1,0 +1,96 @@
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Unit.Connect.Pipelines;
+
+public sealed class CheapestStepTests
+{
+    private const Alterations Warehouse = Alterations.OfColumns | Alterations.FillColumn;
+
+    private static readonly ColumnDefinition Id = new(1, "id", "integer");
+    private static readonly ColumnDefinition Note = new(2, "note", "character varying(5)") { NotNull = true };
+    private static readonly ColumnDefinition Added = new(3, "n", "integer");
+    private static readonly ColumnDefinition Constant = Added with { IsFilled = true, Fill = "7", FillJson = "7" };
+    private static readonly TableDefinition Table = new("s", "t", [Id, Note], ["id"]);
+
+    private static readonly Dictionary<string, Migration> Migrations = new()
+    {
+        ["set default"] = To(Id, Note with { Default = "'a'" }),
+        ["add partition"] = To(Table with { PartitionKey = "PARTITION BY HASH (id) PARTITIONS 2" }),
+        ["add column"] = To(Id, Note, Added),
+        ["add constant"] = To(Id, Note, Constant),
+        ["add unknown"] = To(Id, Note, Constant with { FillJson = null }),
+        ["add volatile"] = To(Id, Note, Added with { IsRewritten = true }),
+        ["add key"] = To(Table with { Columns = [Id, Note, Constant], Key = ["id", "n"] }),
+        ["allow null"] = To(Id, Note with { NotNull = false }),
+        ["widen"] = To(Id, Note with { Type = "text" }),
+        ["retype"] = To(Id, Note with { Type = "citext" }),
+        ["rename column"] = To(Id, Note with { Name = "remark" }),
+        ["rename key"] = To(Table with { Columns = [Id with { Name = "nr" }, Note], Key = ["nr"] }),
+        ["rename table"] = To(Table with { Name = "u" }),
+        ["create table"] = new("PostgreSQL", null, Table),
+        ["drop column"] = To(Id),
+        ["drop and add"] = To(Id, Constant),
+        ["drop partition"] = To(Table) with { RemovedRows = "partition p" },
+        ["empty partition"] = To(Table) with { RemovedRows = "rows of TRUNCATE PARTITION" },
+        ["drop table"] = new("PostgreSQL", Table, null),
+    };
+
+    [Theory]
+    //                              same    other   events  history SQL     keyless warehouse cache
+    [InlineData("set default", "    Nothing Nothing Nothing Nothing Nothing Nothing Nothing   Nothing")]
+    [InlineData("add partition", "  Nothing Nothing Nothing Nothing Nothing Nothing Nothing   Nothing")]
+    [InlineData("add column", "     Alter   Alter   Alter   Alter   Alter   Copy    Alter     Alter")]
+    [InlineData("add constant", "   Fill    Copy    Copy    Copy    Fill    Copy    Fill      Copy")]
+    [InlineData("add unknown", "    Fill    Copy    Copy    Copy    Copy    Copy    Copy      Copy")]
+    [InlineData("add volatile", "   Copy    Copy    Copy    Copy    Copy    Copy    Copy      Copy")]
+    [InlineData("add key", "        Copy    Copy    Copy    Copy    Copy    Copy    Copy      Copy")]
+    [InlineData("allow null", "     Alter   Alter   Alter   Alter   Alter   Alter   Alter     Alter")]
+    [InlineData("widen", "          Alter   Alter   Copy    Alter   Alter   Alter   Alter     Alter")]
+    [InlineData("retype", "         Alter   Alter   Copy    Alter   Copy    Copy    Copy      Copy")]
+    [InlineData("rename column", "  Alter   Alter   Copy    Alter   Alter   Alter   Alter     Copy")]
+    [InlineData("rename key", "     Alter   Alter   Copy    Alter   Alter   Alter   Copy      Copy")]
+    [InlineData("rename table", "   Alter   Alter   Alter   Copy    Alter   Alter   Copy      Copy")]
+    [InlineData("create table", "   Alter   Copy    Alter   Alter   Copy    Copy    Copy      Copy")]
+    [InlineData("drop column", "    Alter   Alter   Copy    Alter   Alter   Copy    Alter     Copy")]
+    [InlineData("drop partition", " Alter   Copy    Copy    Copy    Copy    Copy    Copy      Copy")]
+    public void ATargetCopiesOnlyWhatItCannotDerive(string migration, string steps)
+    {
+        Alterations[] targets =
+        [
+            Abilities.OfSameProduct, Abilities.OfOtherProduct, Abilities.OfEventTables, Abilities.OfHistory,
+            Abilities.OfSql, Abilities.OfKeylessSql, Warehouse, Alterations.Extensions,
+        ];
+
+        Assert.Equal(Parse(steps), targets.Select(it => CheapestStep.For(Migrations[migration].Changes, it)));
+    }
+
+    [Theory]
+    //                               default allow keep    job     guarded archive
+    [InlineData("drop column", "     Nothing Alter Nothing Stop    Alter   Nothing")]
+    [InlineData("drop and add", "    Fill    Fill  Fill    Stop    Fill    Copy")]
+    [InlineData("drop partition", "  Stop    Copy  Nothing Copy    Nothing Stop")]
+    [InlineData("empty partition", " Copy    Copy  Copy    Copy    Copy    Copy")]
+    [InlineData("drop table", "      Nothing Alter Nothing Nothing Stop    Nothing")]
+    public void EachKindOfDropHasItsPolicy(string migration, string steps)
+    {
+        DeletionRule[] rules =
+        [
+            new(),
+            new() { AllowsDrops = true },
+            new() { KeepsDropped = true },
+            new() { KeepsDropped = true, Policies = new(Column: Verdict.Ask, Partition: Verdict.Delete) },
+            new() { AllowsDrops = true, Policies = new(Table: Verdict.Ask, Partition: Verdict.Keep) },
+            new() { SkipsDeletes = true },
+        ];
+
+        Assert.Equal(Parse(steps), rules.Select(it => CheapestStep.For(Migrations[migration].Changes, Warehouse, it)));
+    }
+
+    private static IEnumerable<TargetStep> Parse(string steps) =>
+        steps.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Enum.Parse<TargetStep>);
+
+    private static Migration To(params ColumnDefinition[] columns) => To(Table with { Columns = columns });
+
+    private static Migration To(TableDefinition after) => new("PostgreSQL", Table, after);
+}
