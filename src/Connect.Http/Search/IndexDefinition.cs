@@ -22,6 +22,16 @@ internal sealed record IndexDefinition(string Name, JsonNode Body)
         "remote_store.", "routing.allocation.initial_recovery.", "verified_",
     ];
 
+    /// <summary>The settings with which _source is not the document that was written.</summary>
+    private static readonly string[] SourceSettings =
+    [
+        "index.default_pipeline", "index.final_pipeline", "index.mapping.source.mode", "index.derived_source.enabled",
+    ];
+
+    /// <summary>Whether writing a document's _source again gives the same document.</summary>
+    public bool KeepsWholeSource =>
+        Body["mappings"]?["_source"] is null && SourceSettings.All(name => Body["settings"]?[name] is null);
+
     /// <summary>Null unless a pipeline has mapped the index.</summary>
     public JsonObject? Columns => Body["mappings"]?["_meta"]?[ColumnsMeta] as JsonObject;
 
@@ -64,7 +74,9 @@ internal sealed record IndexDefinition(string Name, JsonNode Body)
         return vectors;
     }
 
-    /// <summary>The request that creates the index's successor.</summary>
+    public bool Maps(string name) => Body["mappings"]?["properties"]?[name] is not null;
+
+    /// <summary>The request that creates the index's successor. A renamed column takes its mapping along.</summary>
     public JsonObject SuccessorFor(SinkTable table)
     {
         var (mappings, columns) = (Body["mappings"]?.DeepClone() ?? new JsonObject(), ColumnsOf(table));
@@ -76,6 +88,12 @@ internal sealed record IndexDefinition(string Name, JsonNode Body)
                 : columns.ContainsKey(name) && IsGuessed(mapping);
             if (isOutdated)
                 properties.Remove(name);
+        }
+        foreach (var (name, formerNames) in table.Known?.Renamed ?? [])
+        {
+            if (!Maps(name) && formerNames.LastOrDefault(Maps) is { } former
+                && JsonNode.DeepEquals(Columns?[former], columns[name]))
+                properties[name] = Body["mappings"]?["properties"]?[former]?.DeepClone();
         }
         var settings = (Body["settings"] as JsonObject ?? [])
             .Where(it => !OwnSettings.Any(own => it.Key.StartsWith($"index.{own}", StringComparison.Ordinal)))

@@ -10,7 +10,7 @@ using Millrace.Schemas.Tables;
 namespace Millrace.Pipelines.Sinks;
 
 /// <summary>
-/// Decides how a keyed target that is not relational follows migrations: in place, or by a copy.
+/// Tracks the <see cref="CheapestStep"/> of each migration for a keyed target that is not relational.
 /// Owned by one session.
 /// 1. A table that a migration has outdated gets no change until its copy begins.
 /// 2. A table is dropped only after the commit of its drop, and after the copies that may take its place.
@@ -19,13 +19,14 @@ namespace Millrace.Pipelines.Sinks;
 internal sealed class MigrationRules(TargetContext context, TableOwners owners, TargetLimits? limits, RowCounter count)
 {
     private const string KeylessNote = "keyless";
+    private const Alterations OfDefinition = Alterations.OfColumns | Alterations.RetypeColumn;
 
     /// <summary>Migrations often add a table's key in a later statement.</summary>
     private static readonly TimeSpan KeyTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly DeletionRule _rule =
-        limits is null ? context.Deletions with { AllowsDrops = null, PredatesDrops = true } : context.Deletions;
-    private readonly Alterations _alters = limits?.Alters ?? Alterations.AddColumn | Alterations.WidenColumn;
+    private readonly DeletionRule _rule = limits is not null ? context.Deletions
+        : context.Deletions with { AllowsDrops = null, Policies = new(), PredatesDrops = true };
+    private readonly Alterations _abilities = limits?.Alters ?? Alterations.Extensions;
     private readonly HashSet<string> _outdated = [];
 
     /// <summary>The outdated tables whose rows may have other keys, or may be gone without events.</summary>
@@ -58,15 +59,20 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     public bool IsForeign(OwnedTable table, CopyOrder order) => !owners.IsKnown(table.Place)
         && (order.Foreign.Contains(table.Names.FullName) || order.NewNames.Contains(table.Names.FullName));
 
-    public bool NeedsRows(Migration migration)
+    /// <summary>The table that has a renamed table's rows until its copy; null if there is none.</summary>
+    public OwnedTable? PredecessorOf(string table) => owners.Tables.LastOrDefault(
+        it => it.Fate == TableFate.Renamed && Known.Of(table)?.FormerTables.Contains(it.Names.FullName) == true);
+
+    /// <summary>A stop is waived for a table without rows, which is then copied.</summary>
+    public bool NeedsRows(Migration migration) => migration is { After: not null, IsDeparture: false }
+        && StepOf(migration) is TargetStep.Copy or TargetStep.Stop;
+
+    /// <summary>Whether the target is to give a table's old rows a migration's constants.</summary>
+    /// <exception cref="TableRefusedException">The table keeps rows that never had them, so it is copied.</exception>
+    public bool Fills(JournalTable table, Migration migration)
     {
-        if (migration is not { After: { } after, IsDeparture: false })
-            return false;
-        var keepsKeys = migration.Before?.HasKeysOf(after) == true && !migration.ChangesKey;
-        var followed = Drops.Followed(migration);
-        var keepsValues = !followed.FillsRows
-            && migration.Kept.All(column => ColumnTypes.KeepsValues(column.Old.Type, column.New.Type));
-        return migration.RenamesTable || !keepsKeys || !keepsValues || !_alters.HasFlag(AlterationsOf(followed));
+        var fills = StepOf(migration) == TargetStep.Fill;
+        return fills && MayKeepRows(table) ? throw CopyFirst(table.FullName) : fills;
     }
 
     /// <summary>Takes a migration of a followed table. Returns whether the table is to be altered now.</summary>
@@ -76,7 +82,10 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
         if (migration.IsDeparture)
             return false;
         var name = migration.Table.FullName;
-        await Drops.TakeAsync(new(migration.Before?.FullName ?? name), migration, cancellation);
+        if (migration.IsAttached && await Drops.CountAsync(name, cancellation) == 0)
+            owners.Retire(name, TableFate.Dropped); // An empty table that becomes a partition needs no consent.
+        else
+            await Drops.TakeAsync(new(migration.Before?.FullName ?? name), migration, cancellation);
         if (migration.After is { } after && !NeedsRows(migration) && Drops.ReusesName(after))
             throw new TableRefusedException(name, $"table {name} reuses the name of a dropped column")
             {
@@ -94,7 +103,7 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
             _outdated.Add(name);
         if (NeedsRows(migration) && !MigratedRows.KeepKeys(migration))
             _rekeyed.Add(name);
-        return !IsOutdated(name) && AlterationsOf(Drops.Followed(migration)) != Alterations.None;
+        return !IsOutdated(name) && Drops.Followed(migration).Changes.HasAny(OfDefinition);
     }
 
     /// <summary>Takes the migrations that a copy makes up for. Call it before the copy claims its places.</summary>
@@ -177,15 +186,7 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
         return [.. owners.Tables.Where(table => table.Fate is TableFate.Dropped or TableFate.Renamed)];
     }
 
-    private static Alterations AlterationsOf(Migration migration)
-    {
-        var renames = migration.Kept.Any(it => it.Old.Name != it.New.Name);
-        var widens = migration.Kept.Any(it => it.Old.Type != it.New.Type || (it.Old.NotNull && !it.New.NotNull));
-        return (migration.Added.Any() ? Alterations.AddColumn : Alterations.None)
-            | (migration.Dropped.Any() ? Alterations.DropColumn : Alterations.None)
-            | (renames ? Alterations.RenameColumn : Alterations.None)
-            | (widens ? Alterations.WidenColumn : Alterations.None);
-    }
+    private TargetStep StepOf(Migration migration) => CheapestStep.For(migration.Changes, _abilities, _rule);
 
     /// <summary>Its truncate has been decided already, and leaves an empty table.</summary>
     private bool IsDroppedCollection(string table) =>
@@ -194,7 +195,7 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     private void Retire(string table, TableFate fate)
     {
         var isRenamed = fate == TableFate.Renamed;
-        if (_rule.Decide(isRenamed ? Removal.RenamedTable : Removal.DroppedDefinition) == Verdict.Delete)
+        if (_rule.Decide(isRenamed ? Removal.RenamedTable : Removal.DroppedTable) == Verdict.Delete)
             owners.Retire(table, fate);
         else if (isRenamed)
             Drops.ReportRenamed(table, reason: "");
