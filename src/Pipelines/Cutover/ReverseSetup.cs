@@ -165,6 +165,9 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
             LowerCaseNames = definition.LowerCaseNames,
             NoTopics = true,
             AllowDrops = definition.AllowDrops,
+            OnDropTable = WithoutKeep(definition.OnDropTable),
+            OnDropColumn = WithoutKeep(definition.OnDropColumn),
+            OnDropPartition = WithoutKeep(definition.OnDropPartition),
             AllowSourceCode = definition.AllowSourceCode,
             IgnoreCascades = definition.IgnoreCascades,
 
@@ -172,6 +175,9 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
             SetReplicaIdentity = pair.Source.Name == pair.Target.Name ? definition.SetReplicaIdentity
                 : pair.Target.KeepsSchemas ? true : null,
         };
+
+        // The former source may be relational, and so unable to keep what is dropped.
+        static string? WithoutKeep(string? policy) => policy == DropPolicies.Keep ? DropPolicies.Stop : policy;
     }
 
     private string UrlOf(KnownDatabase database, string? given, string option)
