@@ -73,6 +73,8 @@ internal sealed partial class RuledTarget(ITarget target, TableRules rules, Targ
     public Task<IReadOnlyList<string>> LostAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
         target.LostAsync(tables, cancellation);
 
+    public bool IsHalfAltered(string table) => target.IsHalfAltered(table);
+
     public Task<string?> ActivityAsync(CancellationToken cancellation) => target.ActivityAsync(cancellation);
 
     public ValueTask DisposeAsync() => target.DisposeAsync();

@@ -66,8 +66,8 @@ internal sealed class Follower(TargetCursor cursor)
         cursor.Progress.Await("the target to list its tables");
         var lost = await cursor.Parts.Target.LostAsync(
             cursor.State.NamesOf(table => table.Phase == TablePhase.Following), cancellation);
-        if (lost.Count > 0)
-            cursor.State = cursor.State.Order(lost, "the target has lost it");
+        foreach (var tables in lost.GroupBy(cursor.Parts.Target.IsHalfAltered))
+            cursor.State = cursor.State.Order(tables, "the target has lost it", keepsRows: tables.Key);
         return lost;
     }
 

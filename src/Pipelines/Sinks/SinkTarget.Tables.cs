@@ -16,6 +16,7 @@ internal sealed partial class SinkTarget
     /// <summary>The topics whose tables this session has altered since its last commit.</summary>
     private readonly HashSet<string> _altered = [];
     private long _checks;
+    private HashSet<string> _halfAltered = [];
 
     private ISinkTables? Tables => KeepsHistory ? null : _writer.Tables;
 
@@ -25,12 +26,14 @@ internal sealed partial class SinkTarget
         ? !migration.IsDeparture && CheapestStep.For(migration.Changes, Abilities.OfHistory) == TargetStep.Copy
         : Rules.NeedsRows(migration);
 
+    public bool IsHalfAltered(string table) => _halfAltered.Contains(table);
+
     public async Task<IReadOnlyList<string>> LostAsync(
         IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
     {
         await _places.SetAsync(tables.Select(NameOf), cancellation);
         await DropAsync(await _owners.FollowAsync(tables, Owned, cancellation), cancellation);
-        var lost = tables.Where(table => _notes[table.Topic].IsAltering).Select(table => table.FullName).ToHashSet();
+        var lost = new HashSet<string>();
         var isFirst = _checks == 0;
         var count = isFirst ? tables.Count : Math.Min(tables.Count, TablesPerCheck);
         for (var i = 0; i < count; i++)
@@ -44,6 +47,8 @@ internal sealed partial class SinkTarget
                     await CheckUsersColumnsAsync(table, cancellation);
             }, cancellation);
         }
+        _halfAltered = [.. tables.Where(it => _notes[it.Topic].IsAltering).Select(it => it.FullName).Except(lost)];
+        lost.UnionWith(_halfAltered);
         if (isFirst || lost.Count > 0)
             await DropReturnedAsync(cancellation);
         return [.. lost];

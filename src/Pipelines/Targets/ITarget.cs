@@ -90,6 +90,9 @@ internal interface ITarget : IAsyncDisposable
     Task<IReadOnlyList<string>> LostAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyList<string>>([]);
 
+    /// <summary>Whether a table counts as lost only for an interrupted alteration, and so still has its rows.</summary>
+    bool IsHalfAltered(string table) => false;
+
     /// <summary>The full names of the tables that it has written with other casts than they get now.</summary>
     Task<List<string>> RecastAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
         Task.FromResult<List<string>>([]);

@@ -1,4 +1,5 @@
 using Millrace.Integration.Connect;
+using Millrace.Integration.Life.Databases;
 using Millrace.Integration.Life.Stores;
 using Millrace.Integration.Sql;
 using Millrace.Shared;
@@ -68,6 +69,27 @@ public sealed class StoreFillTests(Servers servers)
         await scene.Source.RunAsync("ALTER TABLE t DROP x; ALTER TABLE t ADD x int DEFAULT 2");
         await scene.Server.StartAgain();
         await scene.CommandAsync(0, "verify");
+        await scene.CommandAsync(0, "delete");
+    }
+
+    [Fact]
+    public async Task TheCopyAfterAnInterruptedFillKeepsTheUsersRow()
+    {
+        await using var store = new ClickHouseStore();
+        await store.StartAsync();
+        var filling = store.Proxy.StallAsync("MATERIALIZE COLUMN", towardsServer: true);
+        await using var scene = await StepScene.StartAsync(
+            servers, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)");
+        await scene.ReplicateAsync(store.Url);
+        await store.CommitAsync(new Insert(new Table(0, "t", KeyKind.Number), 9, new() { ["id"] = 9 }));
+
+        await scene.Source.RunAsync("ALTER TABLE t ADD n int DEFAULT 5");
+        await Poll.Until(() => Task.FromResult(filling.IsCompleted), () => scene.Server.Errors);
+        await scene.Server.Kill();
+        await scene.Server.StartAgain();
+        await scene.Source.RunAsync("INSERT INTO t VALUES (2, NULL)");
+
+        await scene.RequireAsync(store, "t", "id=1 n=5, id=2, id=9 n=5");
         await scene.CommandAsync(0, "delete");
     }
 
