@@ -391,8 +391,10 @@ public sealed class SnapshotTests(Servers servers)
         servers.Require();
         await using var postgres = await FilledAsync(500);
         var properties = Properties(postgres, "verified");
-        await using (var connector = new ConnectorUnderTest(properties, servers.Bootstrap))
-            await connector.CaughtUpAsync(postgres, "postgres");
+
+        // The server writes WAL by itself, and a comparison waits until the connector has passed that.
+        await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await connector.CaughtUpAsync(postgres, "postgres");
         Assert.Equal(0, await VerifyAsync(properties));
 
         using (var producer = new ProducerBuilder<string, string>(
