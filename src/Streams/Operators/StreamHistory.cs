@@ -5,7 +5,7 @@ namespace Millrace.Streams.Operators;
 
 /// <summary>
 /// Decides whether a snapshot repeats a row that a stream of change events already has. The order of events alone
-/// cannot: the first read of a table can be incremental, and so have insertions in between. So samples of the keys
+/// cannot: a table's first snapshot can be incremental, and so have insertions in between. So samples of the keys
 /// decide where they can, and the order decides for the other rows. It is logged with the query's state.
 /// </summary>
 internal sealed class StreamHistory
@@ -58,7 +58,7 @@ internal sealed class StreamHistory
         // A table without a key can have equal rows within one snapshot.
         var wasRead = read == Presence.Present && (row.HasKey || row.Kind == ArrivalKind.IncrementalRead);
 
-        // A history that begins late may begin within the first read, but only an incremental one has insertions.
+        // A late history may begin within the first snapshot, but only an incremental one has insertions.
         var mayBeInserted = _lacksEarlierRecords ? row.Kind != ArrivalKind.IncrementalRead
             : inserted == Presence.Unknown && (row.HasKey || !_inserted.Covers(row));
         var wasInserted = inserted == Presence.Present || (beganWithInsert && mayBeInserted);
