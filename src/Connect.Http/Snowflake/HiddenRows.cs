@@ -46,6 +46,11 @@ internal sealed class HiddenRows(SnowflakeSettings settings, SnowflakeApi api, S
         }
         catch (ConnectorException)
         {
+            // No count shows a missed delete: a repeated merge also deletes nothing. All tables share one finding.
+            var problem = $"the role may not list row access policies in schema {settings.QualifiedSchema}, so a "
+                + "delete that such a policy hides from a merge is not detected";
+            context.Found?.Invoke(new Finding("row_policies_unseen", problem, $"if a table has one, {Exempt}")
+            { Severity = Severity.Hint });
             return false;
         }
     }

@@ -165,6 +165,24 @@ public sealed class WarehouseCopyTests(Servers servers)
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task SnowflakeWarnsOfMissedDeletesIfItMayNotListPolicies(bool hidesPolicies)
+    {
+        await using var warehouse = new FakeWarehouse { HidesPolicies = hidesPolicies };
+        await using var fake = new FakeSnowflake { Warehouse = warehouse };
+        await using var server = await StartAsync(fake, Small);
+        await server.RunAsync(0, "replicate", Source, UrlOf(fake));
+
+        await servers.Postgres.SqlAsync(_name, "DELETE FROM docs");
+        await server.RunAsync(0, "pipeline", "verify", _name);
+
+        var status = await server.RunAsync(0, "pipeline", "status", _name);
+        Assert.Equal(hidesPolicies, status.Contains("may not list row access policies", StringComparison.Ordinal));
+        await server.RunAsync(0, "pipeline", "delete", _name);
+    }
+
+    [Theory]
     [InlineData("N", null)]
     [InlineData(null, "N")]
     public async Task SnowflakeAsksBeforeItReplacesAColumnThatMayHaveAPolicy(string? masked, string? tagged)
