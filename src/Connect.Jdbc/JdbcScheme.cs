@@ -1,6 +1,8 @@
 using Millrace.Connect.Addresses;
+using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Targets;
 
 namespace Millrace.Connect.Jdbc;
 
@@ -72,6 +74,14 @@ public sealed class JdbcScheme(string name) : TargetScheme(name == "postgres" ? 
             yield return new Finding("documents_flattened", "in this target a removed field keeps its value, a value "
                 + "is converted to its column's type, and the key replaces a field named id",
                 "for whole documents, copy to PostgreSQL, MySQL, MariaDB or MongoDB");
+    }
+
+    internal override IEnumerable<Finding> CaveatsOf(ConnectorConfig sink)
+    {
+        // The host of a workgroup is NAME.ACCOUNT.REGION.redshift-serverless.amazonaws.com.
+        var isServerless = sink.Given.GetValueOrDefault(JdbcProperties.ConnectionUrl.Name, "")
+            .Contains(".redshift-serverless.", StringComparison.OrdinalIgnoreCase);
+        return isServerless ? new PipelineSettings(sink.Given).KeepsAwake("Redshift Serverless") : [];
     }
 
     /// <summary>The URL up to its further parameters.</summary>

@@ -57,9 +57,7 @@ public sealed class ClickHouseScheme() : TargetScheme("clickhouse")
     {
         var isCloud = sink.Given.GetValueOrDefault(Hostname.Name, "")
             .EndsWith(".clickhouse.cloud", StringComparison.OrdinalIgnoreCase);
-        if (isCloud && new PipelineSettings(sink.Given).IdleCheck is null)
-            yield return new("target_stays_awake", "an idle pipeline keeps ClickHouse Cloud awake, which is billed",
-                "to let it sleep, give --idle-check 6h");
+        return isCloud ? new PipelineSettings(sink.Given).KeepsAwake("ClickHouse Cloud") : [];
     }
 
     internal override Dictionary<string, string> PropertiesFor(SourceScheme source) => new()

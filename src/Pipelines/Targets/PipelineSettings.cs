@@ -1,4 +1,5 @@
 using System.Globalization;
+using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 
@@ -93,6 +94,15 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
     /// <summary>How often a target gets queries while nothing changes; null for every progress mark.</summary>
     public TimeSpan? IdleCheck => Number(IdleCheckProperty, 0, TimeSpan.MillisecondsPerDay) is > 0 and var ms
         ? TimeSpan.FromMilliseconds(ms) : null;
+
+    /// <summary>The caveat of a service that bills the time that it is awake, unless the pipeline lets it sleep.
+    /// </summary>
+    public IEnumerable<Finding> KeepsAwake(string service)
+    {
+        if (IdleCheck is null)
+            yield return new("target_stays_awake", $"an idle pipeline keeps {service} awake, which is billed",
+                "to let it sleep, give --idle-check 6h");
+    }
 
     /// <summary>Null if the user has not chosen.</summary>
     public CompareMode? Compare => sink.GetValueOrDefault(CompareProperty) switch
