@@ -1,4 +1,5 @@
 using Millrace.Connect;
+using Millrace.Connect.Journal;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
@@ -52,6 +53,24 @@ public sealed class PipelineDraftTests
         }
 
         string[] Some() => [.. names.Where(_ => random.Next(4) == 0)];
+    }
+
+    [Fact]
+    public void TheFormShowsStoredModesAndRequestsOnlyTheChangedOnesOfCopiedTables()
+    {
+        var tables = Listed.Select(it => new JournalTable(it.FullName, it.Name[..1], it.Name[2..], it.Name)).ToList();
+        var history = new RuleOptions(new() { Mode = ["a.orders=history"] }).Apply([], tables);
+        var draft = new PipelineDraft(new PipelineDefinition(new(""), new("")) { Rules = history }) { Listed = Listed };
+        Assert.Equal("history", draft.Modes["a.orders"]);
+
+        draft.Modes["b.orders"] = draft.Modes["b.users"] = "soft-delete";
+        draft.Modes["a.log_1"] = "";
+        draft.Choose(Listed.Where(it => it.Name == "b.users"), isCopied: false);
+        var request = draft.AddTo(new());
+
+        Assert.Equal("b.orders=soft-delete", Assert.Single(request.Mode));
+        Assert.Equal(["a.orders history", "b.orders soft-delete"],
+            new RuleOptions(request).Apply(history, tables).Select(it => $"{it.Key} {it.Value.Mode}").Order());
     }
 
     [Fact]
