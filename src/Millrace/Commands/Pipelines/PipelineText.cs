@@ -50,11 +50,13 @@ internal static class PipelineText
         foreach (var line in status.Events is null ? [] : TopicsText.TopicsOf(status))
             text.WriteLine(line);
         WriteFindings(status, cause, text);
+        if (status.Tables.Any(it => status.ShownStateOf(it) != it.State))
+            text.WriteLine($"note: no table gets changes while the pipeline is {status.State}");
         var tables = status.Tables.OrderBy(it => it.State == PipelineStatus.Following).Take(MaxTables);
         WriteTable(text, tables.Select(it => new
         {
             Table = it.Name,
-            State = status.ShownStateOf(it),
+            it.State,
             Rows = it.CopiedRows ?? it.WrittenRows,
             OfAbout = it.EstimatedRows,
             EstimatedEnd = $"{it.EstimatedEnd:u}",
