@@ -32,6 +32,14 @@ public static class ColumnCaveats
                 + "7, a value whose seventh digit is not 0 stops the pipeline");
     }
 
+    /// <summary>One hint for each of a target's caveats, which names all of its columns.</summary>
+    internal static IEnumerable<Finding> Merged(IEnumerable<(string Table, string Column, Finding Caveat)> columns) =>
+        columns.GroupBy(column => column.Caveat, (caveat, same) => caveat with
+        {
+            Problem = $"{caveat.Problem}: {Names(same.Select(it => (it.Table, it.Column)))}",
+            Severity = Severity.Hint,
+        });
+
     private static string Names(IEnumerable<(string Table, string Column)> columns) => string.Join(", ",
         columns.GroupBy(it => it.Table, it => it.Column, (table, names) => $"{table} ({string.Join(", ", names)})"));
 }

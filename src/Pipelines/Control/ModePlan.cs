@@ -14,6 +14,8 @@ namespace Millrace.Pipelines.Control;
 internal sealed class ModePlan(
     IConnectors connectors, TargetProperties pair, ConnectorConfig sink, ImmutableDictionary<string, TableRule> stored)
 {
+    public const string Impossible = "mode_not_possible";
+
     /// <param name="written">The full names of the tables that the target has already.</param>
     public IEnumerable<Finding> Check(ConnectorConfig capture, List<SurveyedTable> tables, IEnumerable<string> written)
     {
@@ -42,8 +44,8 @@ internal sealed class ModePlan(
     }
 
     private static Finding Refusal(TableRule rule, string reason, string fix) => rule.Mode is null
-        ? new(SharingPlan.Unfit, $"table {rule.Table.FullName} cannot be copied with --source-name: {reason}", fix)
-        : new("mode_not_possible", $"table {rule.Table.FullName} cannot have the mode {rule.Mode}: {reason}", fix);
+        ? new(LayoutPlan.Unfit, $"table {rule.Table.FullName} cannot be copied with --source-name: {reason}", fix)
+        : new(Impossible, $"table {rule.Table.FullName} cannot have the mode {rule.Mode}: {reason}", fix);
 
     private string? ObstacleOf(ConnectorConfig capture)
     {

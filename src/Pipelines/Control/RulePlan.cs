@@ -69,7 +69,8 @@ internal sealed class RulePlan(
         var plan = await new TargetChecks(connectors, pair, sink).PlanAsync(capture, renamed, adopts, cancellation);
         return [.. plan.Findings.Where(finding => finding.Name is "target_not_empty" or "name_not_possible")
             .Select(finding => finding with { Cure = "give another name, or first rename or drop that table" })
-            .Concat(plan.Findings.Where(finding => finding.Name is "table_owned" or SharingPlan.Unfit))];
+            .Concat(plan.Findings.Where(
+                finding => finding.Name is "table_owned" or LayoutPlan.Unfit or ModePlan.Impossible))];
     }
 
     private string PlaceOf(SurveyedTable table, ImmutableDictionary<string, TableRule> rules) =>

@@ -7,6 +7,7 @@ using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Pseudonyms;
 using Millrace.Pipelines.Sinks;
+using Millrace.Pipelines.Stores;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Control;
@@ -48,9 +49,9 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
             && await planner.CheckNamesAsync(sink, possible, cancellation) is [_, ..] unfit)
             plan.Findings.AddRange(
                 unfit.Select(problem => new Finding("name_not_possible", problem, "give another name with --rename")));
-        else if (isShared)
-            plan.Findings.AddRange(await new SharingPlan(connectors, sink).CheckAsync(possible, adopts, cancellation));
-        else if (planner is null && !adopts)
+        else if (isShared || adopts)
+            plan.Findings.AddRange(await new LayoutPlan(connectors, sink).CheckAsync(possible, adopts, cancellation));
+        else if (planner is null)
             plan.Findings.AddRange(await CheckEmptyAsync(tables, cancellation));
         if (!pair.Target.IsRelational && !isShared)
             NameOtherPipelines(plan.Findings);
@@ -89,7 +90,22 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
             .. ColumnCaveats.OfGenerated(generated.Select(it => (it.Listed, it.Column.Name))),
             .. pair.Target.CaveatsFor(pair.Source).Concat(pair.Target.CaveatsOf(sink))
                 .Select(finding => finding with { Severity = Severity.Hint }),
+            .. CaveatsOfNewColumns(tables),
         ];
+    }
+
+    /// <summary>A column that is left out, or that a cast or a pseudonym retypes, needs no hint about its own type.
+    /// </summary>
+    private IEnumerable<Finding> CaveatsOfNewColumns(List<SurveyedTable> tables)
+    {
+        var pseudonyms = PseudonymRules.Of(sink.Given);
+        var casts = PipelineDefinition.CastsOf(sink.Given);
+        return ColumnCaveats.Merged(
+            from table in tables
+            let published = pseudonyms.Apply(table.Published)
+            from field in TableCasts.Of(casts, published.Creation?.After).Describe(published).Row?.Fields ?? []
+            from caveat in pair.Target.CaveatsOf(sink, field)
+            select (table.Listed, field.Name, caveat));
     }
 
     private IEnumerable<Finding> CheckWidths(List<SurveyedTable> tables) =>

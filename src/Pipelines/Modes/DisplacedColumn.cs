@@ -19,7 +19,7 @@ internal sealed record DisplacedColumn(string Name, string InSource, string InTa
         var displaced = new List<DisplacedColumn>();
         foreach (var column in kept.Columns.Where(it => !kept.Key.Contains(it.Name) && later.Find(it.Name) is not null))
         {
-            var successor = column.Origin is null ? LastNameOf(column.Name, missed)
+            var successor = column.Origin is null ? SuccessorOf(column, missed)
                 : later.Columns.FirstOrDefault(it => it.Origin == column.Origin)?.Name;
             if (successor is null || successor == column.Name)
                 continue;
@@ -34,6 +34,15 @@ internal sealed record DisplacedColumn(string Name, string InSource, string InTa
         return displaced;
     }
 
+    /// <summary>Stores the new names of the columns that the source has renamed, because a later migration may reuse
+    /// the former ones.</summary>
+    public static KeptColumns WithSuccessors(KeptColumns kept, KeptColumns later, IReadOnlyList<Migration> missed)
+    {
+        var columns = kept.Columns.Select(column => column.Origin is null && later.Find(column.Name) is null
+            ? column with { Successor = SuccessorOf(column, missed) } : column);
+        return kept with { Columns = [.. columns] };
+    }
+
     /// <summary>Those that the journal shows. An interrupted copy may have stored their new names already.</summary>
     public static IEnumerable<DisplacedColumn> InJournal(KeptColumns later, IReadOnlyList<Migration> missed)
     {
@@ -43,6 +52,10 @@ internal sealed record DisplacedColumn(string Name, string InSource, string InTa
                 yield return new(name, last, last) { IsAmbiguous = missed[0].Before?.Find(last) is not null };
         }
     }
+
+    /// <summary>An interrupted copy may have stored the result of the same migrations already.</summary>
+    private static string? SuccessorOf(KeptColumn column, IReadOnlyList<Migration> missed) =>
+        LastNameOf(column.Successor ?? column.Name, missed) ?? column.Successor;
 
     /// <summary>Null if the column is dropped.</summary>
     private static string? LastNameOf(string first, IReadOnlyList<Migration> missed)

@@ -9,6 +9,10 @@ internal sealed record KeptColumn(string Name, string Type, string FieldSchema)
 {
     /// <summary>Identifies the source's column whatever its name; null if the source has no lasting ids.</summary>
     public string? Origin { get; init; }
+
+    /// <summary>The name that a copy has found for a column without an origin, whose versions stay under this one.
+    /// </summary>
+    public string? Successor { get; init; }
 }
 
 /// <summary>

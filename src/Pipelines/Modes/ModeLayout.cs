@@ -20,10 +20,12 @@ internal sealed class ModeLayout
 {
     public const string Deleted = "_deleted", Current = "_current";
 
+    private const string Uncertain = "_uncertain", ChangeColumn = "_change_id";
+    private const string ChangedAt = "_changed_at", ValidFrom = "_valid_from";
     private const string InstantType = "timestamp with time zone";
-    private const long MicrosPerSecond = 1_000_000, NanosPerMicro = 1000;
 
     private static readonly Schema Instant = SchemaTypes.ZonedTimestamp;
+    private static readonly DataType Printed = new(LogicalKind.String);
 
     /// <summary>The end of a latest version. It is within the years of every target.</summary>
     private static readonly Value NoEnd = Value.Of("2200-01-01T00:00:00Z");
@@ -31,16 +33,16 @@ internal sealed class ModeLayout
     private static readonly AddedColumn[] OfBoth =
     [
         new(Deleted, Schema.Boolean, "boolean"),
-        new("_uncertain", Schema.Boolean, "boolean"),
-        new("_change_id", Schema.String, "text"),
+        new(Uncertain, Schema.Boolean, "boolean"),
+        new(ChangeColumn, Schema.String, "text"),
     ];
 
-    private static readonly AddedColumn[] OfSoftDeletes = [.. OfBoth, new("_changed_at", Instant, InstantType)];
+    private static readonly AddedColumn[] OfSoftDeletes = [.. OfBoth, new(ChangedAt, Instant, InstantType)];
 
     private static readonly AddedColumn[] OfHistory =
     [
         .. OfBoth,
-        new("_valid_from", Instant, InstantType),
+        new(ValidFrom, Instant, InstantType),
         new("_valid_to", Instant, InstantType) { IsKey = true },
         new(Current, Schema.Boolean, "boolean"),
     ];
@@ -58,6 +60,7 @@ internal sealed class ModeLayout
     private readonly Value[] _ending;
     private readonly int[] _keyPlaces;
     private readonly Value[] _blank;
+    private readonly InstantTexts _instants = new();
 
     /// <param name="topic">The table's topic after the sink's transforms.</param>
     /// <param name="source">See <see cref="Tenancy.SourceName"/>.</param>
@@ -124,12 +127,12 @@ internal sealed class ModeLayout
         ReadOnlySpan<Value> state =
         [
             Value.Of(version.IsDeleted), Value.Of(version.IsUncertain),
-            Value.Of(version.Change.ToString()), InstantOf(version.FromMicros),
+            Value.Of(version.Change.ToString()), _instants.Of(version.FromMicros),
         ];
         if (!IsHistory)
             return [.. version.Values, .. state, .. _ending];
         var isCurrent = endMicros is null && !version.IsDeleted;
-        var end = endMicros is { } micros ? InstantOf(micros) : NoEnd;
+        var end = endMicros is { } micros ? _instants.Of(micros) : NoEnd;
         return [.. version.Values, .. state, end, Value.Of(isCurrent), .. _ending];
     }
 
@@ -144,11 +147,30 @@ internal sealed class ModeLayout
             }
             : throw new ArgumentException("The row lacks the columns of its mode.", nameof(row));
 
-    public Value[] ValuesOf(IReadOnlyDictionary<string, StoredValue> stored) =>
-        [.. Table.Fields.Select(it => StoredFields.Read(it.Schema, stored.GetValueOrDefault(it.Name)))];
+    /// <summary>The same for a row that the target has returned.</summary>
+    public RowVersion VersionOf(IReadOnlyDictionary<string, StoredValue> stored)
+    {
+        var start = Value.Of(stored[IsHistory ? ValidFrom : ChangedAt].Text);
+        return new RowVersion(ValuesOf(stored), Printed.ReadTemporal(start).ToUtc().Micros)
+        {
+            IsDeleted = StoredFields.Read(Schema.Boolean, stored[Deleted]).AsBoolean,
+            IsUncertain = StoredFields.Read(Schema.Boolean, stored[Uncertain]).AsBoolean,
+            Change = ChangeId.Parse(stored.GetValueOrDefault(ChangeColumn)?.Text),
+        };
+    }
+
+    /// <summary>The values of the source's columns.</summary>
+    public Value[] ValuesOf(IReadOnlyDictionary<string, StoredValue> stored)
+    {
+        var values = new Value[Width];
+        for (var i = 0; i < values.Length; i++)
+            values[i] = StoredFields.Read(Table.Fields[i].Schema, stored.GetValueOrDefault(Table.Fields[i].Name));
+        return values;
+    }
 
     /// <summary>A text that is equal for the changes of one row.</summary>
-    public string IdOf(Value[] values) => string.Join('\0', _keyPlaces.Select(place => values[place].ToString()));
+    public string IdOf(Value[] values) => _keyPlaces is [var only] ? values[only].ToString()
+        : string.Join('\0', _keyPlaces.Select(place => values[place].ToString()));
 
     /// <summary>The record that finds the latest version of the row with these values' key.</summary>
     public SinkRecord LookupOf(Value[] values)
@@ -165,10 +187,15 @@ internal sealed class ModeLayout
         ? ScanAsync(scanner, Current, value: true, cancellation)
         : ScanAsync(scanner, Deleted, value: false, cancellation);
 
-    /// <summary>For a table with rows: a column whose absence shows another layout; null if it has this one.</summary>
-    public async Task<string?> MissingColumnAsync(IRowScanner scanner, CancellationToken cancellation)
+    /// <summary>A column whose absence shows another layout; null if the table has this one, or may get it.</summary>
+    /// <param name="isFilled">Whether the table has rows.</param>
+    public async Task<string?> MissingColumnAsync(IRowScanner scanner, bool isFilled, CancellationToken cancellation)
     {
-        foreach (var column in Table.Key.Where(_ => _source is not null).Append(_marker))
+        // Another source may write a shared table that is still empty.
+        var isShared = _source is not null;
+        if (!isFilled && !(isShared && await scanner.HasColumnAsync(Probe, ChangeColumn, cancellation)))
+            return null;
+        foreach (var column in Table.Key.Where(_ => isShared && isFilled).Append(_marker))
         {
             if (!await scanner.HasColumnAsync(Probe, column, cancellation))
                 return column;
@@ -192,7 +219,4 @@ internal sealed class ModeLayout
         using var json = JsonDocument.Parse(column.FieldSchema);
         return new Field(column.Name, JsonSchemas.Parse(json.RootElement));
     }
-
-    private static Value InstantOf(long micros) => Value.Of(new Temporal(LogicalKind.ZonedTimestamp,
-        micros / MicrosPerSecond, (int)(micros % MicrosPerSecond * NanosPerMicro), OffsetSeconds: 0).ToString());
 }

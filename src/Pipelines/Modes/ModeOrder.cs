@@ -36,6 +36,7 @@ internal sealed class ModeOrder(ModeTables tables, CopyOrder order, TargetContex
                     "give it that table's mode again with --mode");
         }
 
+        new LeftTables(tables, context).Report(order);
         var shared = new SharedRows(order, context);
         if (tables.AreShared)
             shared.Check(_copied.Values, isKnown: name => tables.ColumnsOf(name) is not null);
@@ -68,20 +69,25 @@ internal sealed class ModeOrder(ModeTables tables, CopyOrder order, TargetContex
         var scanner = await tables.ScannerAsync(cancellation);
         order.Progress.Advance(names.FullName, 0);
         var isFilled = await scanner.IsFilledAsync(layout.Probe, cancellation);
-        if (isFilled && await layout.MissingColumnAsync(scanner, cancellation) is { } missing)
-            throw Refusal(names.FullName, $"the target has rows without the column {missing}", startAgain);
+        if (await layout.MissingColumnAsync(scanner, isFilled, cancellation) is { } missing)
+            throw Refusal(names.FullName, $"the target has the table without the column {missing}", startAgain);
         var hasRows = isFilled && await layout.HasOwnRowsAsync(scanner, cancellation);
         var kept = tables.ColumnsOf(names.FullName) ?? columns;
         var missed = order.Missed.Where(it => it.Table.FullName == names.FullName).ToList();
 
         // Other sources may still write a shared table's column under its former name.
-        var mayRename = hasRows && !tables.AreShared && tables.ColumnsOf(names.FullName) is not null;
-        List<DisplacedColumn> displaced = mayRename ? DisplacedColumn.AllOf(kept, columns, missed) : [];
-        kept = kept.Renamed(displaced.ToDictionary(it => it.Name, it => it.InTarget));
+        var isContinued = hasRows && tables.ColumnsOf(names.FullName) is not null;
+        var mayRename = isContinued && !tables.AreShared;
+        List<DisplacedColumn> reused = isContinued ? DisplacedColumn.AllOf(kept, columns, missed) : [];
+        var displaced = mayRename ? reused : [];
+        kept = DisplacedColumn.WithSuccessors(kept, columns, missed)
+            .Renamed(displaced.ToDictionary(it => it.Name, it => it.InTarget));
         var conflict = kept.ConflictWith(columns);
         if (hasRows && conflict is not null)
             throw Refusal(names.FullName, conflict, startAgain);
         await RequireRenamedAsync(layout, displaced, cancellation);
+        if (tables.AreShared && !layout.IsMirror)
+            reused.ForEach(column => context.Found(SharedRows.Reused(names.FullName, column, context.Config.Name)));
         var keepsColumns = conflict is null && (hasRows || tables.AreShared);
         return new(table, keepsColumns ? tables.LayoutOf(mode, names, kept.With(columns)) : layout, hasRows)
         {

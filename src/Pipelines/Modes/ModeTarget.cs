@@ -34,6 +34,8 @@ internal sealed class ModeTarget(ITarget target, Func<string, string?> modeOf, I
 
     public bool CopiesAtomically => target.CopiesAtomically && !_tables.AreShared;
 
+    public bool ReadsRowsBack => true;
+
     public bool MayBeOwn => target.MayBeOwn;
 
     public JournalPosition? Durable => target.Durable;
@@ -149,10 +151,12 @@ internal sealed class ModeTarget(ITarget target, Func<string, string?> modeOf, I
     private async Task MigrateAsync(
         JournalTable table, Migration migration, ChangeEntry change, CancellationToken cancellation)
     {
-        if (migration.After is null && _tables.AreShared)
-            context.Found(SharedRows.LeftUnder(table.FullName));
         if (migration.After is not { } definition)
+        {
+            new LeftTables(_tables, context).Report(table.FullName);
             return;
+        }
+
         var copy = CopyOf((migration.Before ?? definition).FullName, Migrated);
         if (ModeLimits.NeedsRows(migration, _tables.AreShared) || modeOf(table.FullName) is not { } mode
             || _tables.Find(table)?.Layout is not { } before)

@@ -8,27 +8,26 @@ namespace Millrace.Pipelines.Modes;
 /// <summary>Decides whether a copy may replace and delete the rows under its source's name in shared tables.</summary>
 internal sealed class SharedRows(CopyOrder order, TargetContext context)
 {
-    private const string Kept = "shared_rows_kept";
+    private const string ReusedName = "column_name_reused";
 
     private string Pipeline => context.Config.Name;
 
     private bool AllowsDrops => context.Deletions.AllowsDrops == true
         || context.Config.Given.GetValueOrDefault(PipelineSettings.RelationalDropsProperty) == "true";
 
-    public static Finding LeftUnder(string table) => new(Kept,
-        $"the source has dropped or renamed table {table}, and the shared table keeps this source's rows",
-        "none is needed. To remove them, delete the rows with this source's name in the column _source")
-    { Severity = Severity.Hint, Table = table };
+    /// <summary>Other sources may still write the column, so it cannot make way as in a table of one source.</summary>
+    public static Finding Reused(string table, DisplacedColumn column, string pipeline) => Finding.Wrong(
+        ReusedName, table,
+        $"the source has renamed column {column.Name} of table {table} to {column.InSource}, and has given the former "
+        + "name to another column. In the shared table, this source's versions and deleted rows from before the "
+        + $"rename have the values of {column.InSource} under the name {column.Name}",
+        $"in those rows, move the values from {column.Name} to {column.InSource}, or let your queries read them "
+        + "there. Then run " + Remedy.Alter(pipeline, "--accept", $"{ReusedName}:{CommandOption.PatternOf(table)}"));
 
     /// <param name="isKnown">Whether the pipeline has written the table of a full name.</param>
     /// <exception cref="TableRefusedException">A table needs the user.</exception>
     public void Check(IEnumerable<CopiedTable> tables, Func<string, bool> isKnown)
     {
-        var renamed = order.Missed.Where(it => it.RenamesTable).Select(it => it.Before?.FullName).OfType<string>();
-        foreach (var name in order.Dropped.Select(it => it.FullName).Union(renamed).Where(isKnown))
-            context.Found(LeftUnder(name));
-        context.Withdraw(it => it is { Name: Kept, Table: { } back } && order.Current.Contains(back));
-
         foreach (var table in tables.Where(it => it.HasRows))
         {
             var name = table.Layout.Table.Names.FullName;

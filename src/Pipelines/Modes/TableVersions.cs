@@ -101,7 +101,7 @@ internal sealed class TableVersions(ModeLayout layout, bool pads, string pipelin
     }
 
     public RowVersion? VersionOf(IReadOnlyDictionary<string, StoredValue>? stored) =>
-        stored is null ? null : layout.VersionOf(layout.ValuesOf(stored));
+        stored is null ? null : layout.VersionOf(stored);
 
     /// <summary>Adds the events that put a version after the latest. It does not remember them.</summary>
     public void Add(RowVersion? latest, RowVersion? next, List<ChangeEntry> events)

@@ -1,5 +1,6 @@
 using Millrace.Connect;
 using Millrace.Connect.Config;
+using Millrace.Schemas.Data;
 
 namespace Millrace.Pipelines.Products;
 
@@ -35,6 +36,11 @@ public abstract class TargetScheme(string name) : UrlScheme(name)
 
     /// <summary>What a user should know of a sink with these properties.</summary>
     internal virtual IEnumerable<Finding> CaveatsOf(ConnectorConfig sink) => [];
+
+    /// <summary>What a user should know of a new column. The checks add the names of all columns with the same finding.
+    /// </summary>
+    /// <param name="field">The column as the sink gets it, after masks and casts.</param>
+    internal virtual IEnumerable<Finding> CaveatsOf(ConnectorConfig sink, Field field) => [];
 
     /// <summary>HTTPS always verifies its server.</summary>
     private protected string HttpUrlOf(DatabaseUrl url, bool takesAuthority) =>

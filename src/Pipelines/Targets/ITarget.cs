@@ -43,6 +43,10 @@ internal interface ITarget : IAsyncDisposable
     /// </summary>
     bool WritesAhead => false;
 
+    /// <summary>Whether each batch also costs queries of the target's rows, so that a backlog needs large ones.
+    /// </summary>
+    bool ReadsRowsBack => false;
+
     /// <summary>Whether it takes a copy that <see cref="CopyOrder.IsAtomic"/>.</summary>
     bool CopiesAtomically => false;
 

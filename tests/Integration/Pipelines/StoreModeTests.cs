@@ -90,6 +90,25 @@ public sealed class StoreModeTests(Servers servers)
     }
 
     [Fact]
+    public async Task AnAdoptedMirrorIsRefusedAModeAndADroppedHistoryIsReported()
+    {
+        await using var scene = await StepScene.StartAsync(servers,
+            "CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE s (LIKE t INCLUDING ALL); INSERT INTO t VALUES (1)");
+        await using var target = await StoreTarget.StartAsync(new ClickHouseTarget());
+        await scene.ReplicateAsync(target.UrlOf(), "--mode", "s=history");
+
+        await scene.Source.RunAsync("DROP TABLE s");
+        await Poll.Until(() => scene.Server.Errors.Contains("versions_kept", StringComparison.Ordinal),
+            () => scene.Server.Errors);
+        Assert.Contains("not marked as deleted", await scene.CommandAsync(0, "status"));
+        await scene.CommandAsync(0, "delete");
+
+        Assert.Contains("no versions of that mode", await scene.Server.RunAsync(
+            2, "replicate", scene.Source.Url, target.UrlOf(), "--no-topics", "--adopt", "--mode", "t=history"));
+        Assert.DoesNotContain(scene.Source.Name, await scene.Server.RunAsync(0, "pipeline", "list"));
+    }
+
+    [Fact]
     public async Task ATargetThatCannotKeepAModeIsRefused()
     {
         await CreateAsync();

@@ -34,6 +34,9 @@ public sealed class StoreTenantTests(Servers servers)
         await using var server = await MillraceServer.Start();
         await ApplyAsync(server, target);
         await ExpectAsync(server, target, "a1 note=p, a2 note=q, b1 note=p, b2 note=q");
+        string[] third = ["replicate", UrlOf("c"), target.Url, "--no-topics"];
+        Assert.Contains("public.s without the column _current",
+            await server.RunAsync(2, [.. third, "--source-name", "c", "--mode", "s=history"]));
 
         await SqlAsync("a", "ALTER TABLE t ADD extra int, ALTER n TYPE bigint");
         await SqlAsync("a", "UPDATE t SET id = 3, extra = 7, n = 5000000000 WHERE id = 1; DELETE FROM t WHERE id = 2");
@@ -53,7 +56,6 @@ public sealed class StoreTenantTests(Servers servers)
         var deleted = Assert.Single(await target.RowsAsync(TableOf("s")));
         Assert.Matches("^b (t|true|True)$", $"{deleted["_source"]} {deleted["_deleted"]}");
 
-        string[] third = ["replicate", UrlOf("c"), target.Url, "--no-topics"];
         Assert.Contains("delete the other's rows", await server.RunAsync(2, [.. third, "--source-name", "a"]));
         Assert.Contains("without the column _valid_to",
             await server.RunAsync(2, [.. third, "--source-name", "c", "--mode", "t=history"]));
@@ -141,6 +143,36 @@ public sealed class StoreTenantTests(Servers servers)
 
         static string LineOf(Dictionary<string, string?> row) =>
             $"{row["_source"]}{row["id"]}{row["v"]}{row.GetValueOrDefault("x")}{row.GetValueOrDefault("y")}";
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task AReusedColumnNameIsAWrongResultUntilItIsAccepted(bool isOneMigration)
+    {
+        const string Rename = "ALTER TABLE t RENAME note TO title";
+        const string Reuse = "ALTER TABLE t ADD note text; UPDATE t SET note = 'new'";
+        await using var scene = await StepScene.StartAsync(
+            servers, "CREATE TABLE t (id int PRIMARY KEY, note text); INSERT INTO t VALUES (1, 'old')");
+        await using Store target = Database.Of("postgresql", Side.Target);
+        await target.StartAsync();
+        await scene.ReplicateAsync(target.Url, "--source-name", "a", "--mode", "t=history");
+        if (!isOneMigration)
+        {
+            await scene.ChangeAsync(Rename);
+            await scene.CommandAsync(0, "status");
+        }
+
+        await scene.Source.RunAsync(isOneMigration ? $"{Rename}; {Reuse}" : Reuse);
+
+        await scene.RequireAsync("old new", async () => (await target.RowsAsync(TableOf("t")))
+            .Where(row => row["_current"] is "t" or "True")
+            .Select(row => $"{row.GetValueOrDefault("title")} {row["note"]}").Single());
+        Assert.Contains("the values of title under the name note", await scene.CommandAsync(1, "status"));
+        await scene.CommandAsync(0, "alter", "--accept", "column_name_reused:public.t");
+        await scene.CommandAsync(0, "verify");
+        await scene.CommandAsync(0, "status");
+        await scene.CommandAsync(0, "delete");
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using Millrace.Connect.Sinks.Stored;
 using Millrace.Pipelines.Modes;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Unit.Connect.Pipelines;
 
@@ -101,6 +102,24 @@ public sealed class ModeTests
 
         static KeptColumns Of(string columns) =>
             new([.. columns.Split(' ').Select(it => new KeptColumn(it[..1], "text", "") { Origin = it[1..] })], []);
+    }
+
+    [Fact]
+    public void ANameIsSeenReusedInALaterCopyWithoutLastingIds()
+    {
+        var rename = new Migration("mysql", Table("v"), Table("w"));
+        var addition = new Migration("mysql", Table("w"), Table("w", "v"));
+        var kept = DisplacedColumn.WithSuccessors(Of("v"), Of("w"), [rename]).With(Of("w"));
+
+        Assert.Empty(DisplacedColumn.AllOf(kept, Of("v"), [new Migration("mysql", Table("w"), Table("v"))]));
+        var reused = Assert.Single(DisplacedColumn.AllOf(kept, Of("w", "v"), [addition]));
+        Assert.Equal(("v", "w"), (reused.Name, reused.InSource));
+
+        static KeptColumns Of(params string[] names) =>
+            new([.. names.Select(it => new KeptColumn(it, "text", ""))], []);
+
+        static TableDefinition Table(params string[] names) =>
+            new("shop", "t", [.. names.Select((name, i) => new ColumnDefinition(i + 1, name, "text"))], []);
     }
 
     [Theory]
