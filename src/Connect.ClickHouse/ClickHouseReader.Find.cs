@@ -21,7 +21,8 @@ internal sealed partial class ClickHouseReader : IRowFinder
         var query = $"SELECT {string.Join(", ", columns.Select(column => column.Expression))} FROM {Current(table)} "
             + $"WHERE {encoder.HasKeyIn(lookups.Select(it => encoder.KeyOf(it)))} "
             + $"ORDER BY {table.Entry.SortingKey} {AsJson}EachRow";
+        var places = PlacesOf(columns);
         await foreach (var line in session.LinesAsync(query, cancellation))
-            yield return RowOf(columns, Value.OfJson(line).Items);
+            yield return new SelectedRow(places, Value.OfJson(line).Items);
     }
 }

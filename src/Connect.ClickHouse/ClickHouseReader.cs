@@ -35,13 +35,15 @@ internal sealed partial class ClickHouseReader(Session session) : IRowRemover, I
             .SelectMany(row => row.Fields!).ToLookup(field => field.Name, field => field.Schema);
         var columns = SelectionsOf(table, schema);
         var json = await session.RunAsync($"""
-            SELECT base64Encode(formatRow('RowBinary', {encoder.KeyColumns})),
-                {string.Join(", ", columns.Select(column => column.Expression))}
+            SELECT {string.Join(", ", columns.Select(column => column.Expression))},
+                base64Encode(formatRow('RowBinary', {encoder.KeyColumns}))
             FROM {Current(table)} WHERE {encoder.HasKeyIn(keys)} {AsJson}
             """, cancellation);
-        var rows = Value.OfJson(json).Entries.First(member => member.Key.Is("data"u8)).Value.Items
-            .ToLookup(row => Value.OfBytes(row.Items[0].AsBytes), row => RowOf(columns, row.Items.Skip(1)));
-        return [.. keys.Select(id => rows[id].FirstOrDefault())];
+        var places = PlacesOf(columns);
+        var rows = new Dictionary<Value, SelectedRow>(keys.Count);
+        foreach (var row in Value.OfJson(json).Entries.First(member => member.Key.Is("data"u8)).Value.Items)
+            rows.TryAdd(Value.OfBytes(row.Items[^1].AsBytes), new SelectedRow(places, row.Items));
+        return [.. keys.Select(id => rows.GetValueOrDefault(id))];
     }
 
     public async Task<long?> CountAsync(string topic, CancellationToken cancellation) =>
@@ -78,8 +80,9 @@ internal sealed partial class ClickHouseReader(Session session) : IRowRemover, I
         var own = IRowScanner.SourceOf(probe) is { } name ? $"{IRowScanner.SourceColumn} = {Literal(name)} AND " : "";
         var query = $"SELECT {string.Join(", ", columns.Select(column => column.Expression))} FROM {Current(table)} "
             + $"WHERE {own}{(value ? "" : "NOT ")}{Quoted(flag)} {AsJson}EachRow";
+        var places = PlacesOf(columns);
         await foreach (var line in session.LinesAsync(query, cancellation))
-            yield return RowOf(columns, Value.OfJson(line).Items);
+            yield return new SelectedRow(places, Value.OfJson(line).Items);
     }
 
     public async Task RemoveAsync(string topic, IReadOnlyList<string> keys, CancellationToken cancellation)
@@ -128,9 +131,8 @@ internal sealed partial class ClickHouseReader(Session session) : IRowRemover, I
         new Selection(ISinkReader.RowKey, PlaceOf(table), DataType.Of(Schema.String)),
     ];
 
-    private static Dictionary<string, StoredValue> RowOf(List<Selection> columns, IEnumerable<Value> values) =>
-        columns.Zip(values).ToDictionary(
-            it => it.First.Name, it => new StoredValue(it.First.Type, Respelled(it.First.Type, it.Second)));
+    private static Dictionary<string, SelectedColumn> PlacesOf(List<Selection> columns) =>
+        columns.Index().ToDictionary(it => it.Item.Name, it => new SelectedColumn(it.Index, it.Item.Type));
 
     private static Selection Selected(Table table, ColumnEntry column, ILookup<string, Schema> fields)
     {
@@ -148,17 +150,6 @@ internal sealed partial class ClickHouseReader(Session session) : IRowRemover, I
         return new(column.Name, $"if({(presence is null ? "true" : Quoted(presence.Name))}, [{value}], [])",
             type.Logical with { Element = type.Parts[0].Logical });
     }
-
-    private static Value Respelled(DataType type, Value value) => type switch
-    {
-        // An array comes within another, which is empty for null.
-        { Element: { } element } => value.Items is [var array]
-            ? Value.OfItems([.. array.Items.Select(item => Respelled(element, item))])
-            : default,
-        { Kind: LogicalKind.Float } when value.Kind == DataKind.String =>
-            Value.Of(value.Text switch { "inf" => "Infinity", "-inf" => "-Infinity", _ => "NaN" }),
-        _ => value,
-    };
 
     private string Current(Table table) => session.Qualified(table.Name) + (table.Version < 0 ? "" : " FINAL");
 

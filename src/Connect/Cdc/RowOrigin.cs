@@ -36,6 +36,15 @@ internal static class RowOrigin
         return position;
     }
 
+    /// <summary>Reads only the commit's time from a place.</summary>
+    public static long CommitMicrosOf(ReadOnlyMemory<byte> place)
+    {
+        var input = new PayloadReader(place);
+        input.Zigzag(); // TotalOrder
+        input.Zigzag(); // CollectionOrder
+        return input.Zigzag();
+    }
+
     /// <param name="counts">The events of each table in a transaction that ends; null for one that begins.</param>
     public static void WriteBoundary(in SourcePosition position, Dictionary<string, long>? counts, WireOutput output)
     {

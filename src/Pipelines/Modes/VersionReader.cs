@@ -1,3 +1,4 @@
+using Millrace.Connect.Cdc;
 using Millrace.Connect.Journal;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
@@ -15,7 +16,7 @@ internal sealed class VersionReader(ModeLayout layout)
 {
     private const int MaxSchemas = 100;
 
-    private readonly ChangeValues _values = new();
+    private readonly ChangeValues _values = new() { NeedsOnlyNames = true };
     private readonly ChangeReader _reader = new(placeholder: "");
 
     /// <summary>The place in the layout of each field of a schema; -1 if it has none that fits.</summary>
@@ -35,7 +36,9 @@ internal sealed class VersionReader(ModeLayout layout)
             return null;
         if (Array.Exists(values, value => value.IsUnchanged))
             FillKey(values, entry);
-        var commitMicros = change.Source?["ts_us"].AsInt64 ?? 0;
+        var commitMicros = entry.Row is { } stored ? RowOrigin.CommitMicrosOf(stored.SplitOrigin().Place)
+            : change.Source?["ts_us"].AsInt64 ?? 0;
+
         // A binlog without commit times has whole seconds, which cannot tell transactions apart.
         var isCoarse = commitMicros % TimeSpan.MicrosecondsPerSecond == 0 && change.Source?["file"].IsNull == false;
         return new VersionChange(change.Operation, new RowVersion(values, commitMicros)

@@ -37,6 +37,8 @@ internal sealed class PseudonymTarget(
 
     public bool CopiesAtomically => target.CopiesAtomically;
 
+    public bool ReadsRowsBack => target.ReadsRowsBack;
+
     public bool MayBeOwn => target.MayBeOwn;
 
     public JournalPosition? Durable => target.Durable;

@@ -33,6 +33,8 @@ internal sealed class RuledTarget(ITarget target, TableRules rules, TargetContex
 
     public bool CopiesAtomically => target.CopiesAtomically;
 
+    public bool ReadsRowsBack => target.ReadsRowsBack;
+
     public bool MayBeOwn => target.MayBeOwn;
 
     public JournalPosition? Durable => target.Durable;

@@ -93,7 +93,7 @@ internal sealed class Follower(TargetCursor cursor)
                 var entries = await journal.NextAsync();
                 Idle?.NoteOmitted(reader.Omitted);
                 var applying = ApplyAsync(entries, reader.SeenEnd, cancellation);
-                await journal.DuringAsync(applying, isBacklog: _deferredAt is not null);
+                await journal.DuringAsync(applying, gathersMany: _deferredAt is not null || _target.ReadsRowsBack);
                 isEnded = await applying || (!_isWithinTransaction && EndsAt(cursor.Position))
                     || (entries.Count == 0 && !_isWithinTransaction && await LookAroundAsync(cancellation));
             }

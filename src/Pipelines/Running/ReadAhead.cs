@@ -43,10 +43,10 @@ internal sealed class ReadAhead : IAsyncDisposable
     }
 
     /// <summary>Reads until some work has ended. An error of a read is left to <see cref="NextAsync"/>.</summary>
-    /// <param name="isBacklog">Whether several reads of whole transactions share a commit.</param>
-    public async Task DuringAsync(Task work, bool isBacklog)
+    /// <param name="gathersMany">Whether the next batch may have several reads of a backlog.</param>
+    public async Task DuringAsync(Task work, bool gathersMany)
     {
-        var maxBytes = isBacklog ? BacklogBytes : _maxBytes;
+        var maxBytes = gathersMany ? BacklogBytes : _maxBytes;
         for (var bytes = 0L; bytes < maxBytes && !work.IsCompleted;)
         {
             await Task.WhenAny(work, Reading);

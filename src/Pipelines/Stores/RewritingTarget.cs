@@ -26,6 +26,8 @@ internal abstract class RewritingTarget<T>(ITarget target, StoreSession session,
 
     public bool CarriesRenames => target.CarriesRenames;
 
+    public bool ReadsRowsBack => target.ReadsRowsBack;
+
     public bool MayBeOwn => target.MayBeOwn;
 
     public bool AwaitsCopy => target.AwaitsCopy;

@@ -27,9 +27,20 @@ internal static class StoredFields
     {
         if (stored is null || stored.Value.IsUnchanged)
             return default;
+        if (IsFieldAlready(schema, stored.Value))
+            return stored.Value;
         return TryConvert(schema, stored) is { } value && StoredEquality.AreEqual(schema, value, stored) ? value
             : Value.OfVerbatim(Encoding.UTF8.GetBytes(stored.Text));
     }
+
+    private static bool IsFieldAlready(Schema schema, Value stored) => (schema.Type, stored.Kind) switch
+    {
+        (_, DataKind.Null) => true,
+        ("boolean", DataKind.Boolean) => true,
+        ("string", DataKind.String) => schema.Logical.Kind == LogicalKind.String,
+        (_, DataKind.Integer) => schema.Logical.Kind == LogicalKind.Integer,
+        _ => false,
+    };
 
     private static Value? TryConvert(Schema schema, StoredValue stored)
     {
