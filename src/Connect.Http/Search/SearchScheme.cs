@@ -1,5 +1,8 @@
+using Millrace.Connect.Config;
 using Millrace.Pipelines.Products;
+using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Http.Search;
 
@@ -34,6 +37,15 @@ public sealed class SearchScheme(string name) : TargetScheme(name)
 
     internal override Dictionary<string, string> PropertiesFor(SourceScheme source) =>
         new() { [SearchProperties.Managed] = "true", [SearchProperties.JsonObjects] = "true" };
+
+    internal override IEnumerable<Finding> CaveatsOf(ConnectorConfig sink, Field field)
+    {
+        var isJsonObject = field.Schema.Logical.Kind == LogicalKind.Json && sink[SearchProperties.JsonObjects];
+        if (isJsonObject && JsonMembers.MappingOf(field.Name, sink) is null)
+            yield return new("number_as_text", "a new index compares the numbers in these JSON columns as text, so "
+                + "that a search for more than 50 finds 9 and misses 100", "for ranges, create the pipeline with "
+                + $"{SearchProperties.JsonNumbers.Name}=COLUMN.MEMBER in the target's URL");
+    }
 
     internal override string PrefixOf(DatabaseUrl url) => url.Database.Length > 0 ? $"{url.Database}_" : "";
 }

@@ -13,7 +13,7 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// </summary>
 internal sealed record ColumnMetrics(int Id, long Nulls)
 {
-    private const string Prefix = "write.metadata.metrics.";
+    public const string Prefix = "write.metadata.metrics.";
     private const int DefaultLength = 16, DefaultColumns = 100;
 
     /// <summary>Null unless the column has floats.</summary>
@@ -31,8 +31,7 @@ internal sealed record ColumnMetrics(int Id, long Nulls)
         var cells = new List<Value>(rows.Count);
         foreach (var (at, column) in root.Children.Index())
         {
-            var mode = (properties.GetValueOrDefault($"{Prefix}column.{column.Name}")
-                ?? properties.GetValueOrDefault(Prefix + "default")
+            var mode = (ChosenModeOf(column, properties, Prefix)
                 ?? (at < DefaultColumns ? DefaultModeOf(column) : "none")).ToLowerInvariant();
             if (mode == "none" || column.Children.Length > 0)
                 continue;
@@ -51,10 +50,18 @@ internal sealed record ColumnMetrics(int Id, long Nulls)
         return all;
     }
 
+    /// <summary>The mode that the user has chosen for a column; null if there is none.</summary>
+    /// <param name="prefix">How the names of the properties with modes begin.</param>
+    public static string? ChosenModeOf(Column column, IReadOnlyDictionary<string, string> properties, string prefix) =>
+        properties.GetValueOrDefault($"{prefix}column.{column.Name}")
+        ?? properties.GetValueOrDefault(prefix + "default");
+
     /// <summary>Once a column is widened, pyiceberg fails on its narrow bounds, which old snapshots keep.</summary>
+    public static bool LacksDefaultBounds(Column column) =>
+        column is { Kind: LogicalKind.Integer or LogicalKind.Float, Type.Bits: 32 };
+
     private static string DefaultModeOf(Column column) =>
-        column is { Kind: LogicalKind.Integer or LogicalKind.Float, Type.Bits: 32 } ? "counts"
-        : $"truncate({DefaultLength})";
+        LacksDefaultBounds(column) ? "counts" : $"truncate({DefaultLength})";
 
     /// <summary>The most characters of a bound; 0 for a mode without bounds.</summary>
     private static int LengthOf(string mode) => mode.Split('(', ')') switch

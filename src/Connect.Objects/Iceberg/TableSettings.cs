@@ -44,8 +44,10 @@ internal sealed class TableSettings(ConnectorConfig config)
     public bool Maintains { get; } = config[IcebergProperties.MaintenanceEnabled];
 
     /// <summary>S3 Tables expires snapshots itself, but not those of a table that names a retention.</summary>
-    public bool NamesRetention => Maintains && config[IcebergProperties.RestSigningName] != "s3tables"
-        && !config[IcebergProperties.Warehouse].Contains("s3tablescatalog/", StringComparison.Ordinal);
+    public bool NamesRetention => Maintains && !IsS3Tables;
+
+    public bool IsS3Tables => config[IcebergProperties.RestSigningName] == "s3tables"
+        || config[IcebergProperties.Warehouse].Contains("s3tablescatalog/", StringComparison.Ordinal);
 
     public bool IsDynamic => _tables.Count == 0;
 

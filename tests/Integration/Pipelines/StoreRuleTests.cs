@@ -71,6 +71,44 @@ public sealed class StoreRuleTests(Servers servers)
     }
 
     [Fact]
+    public async Task TheChecksNameIcebergsAwkwardColumnsAndTheOptionsThatRepairThem()
+    {
+        await using var scene = await StepScene.StartAsync(servers, """
+            CREATE TABLE t (id int PRIMARY KEY, price numeric, tax numeric, fixed numeric(9, 2), gone numeric, at time,
+              "soldBy" text DEFAULT 'Ann');
+            INSERT INTO t VALUES (1, 9, 1, 1, 1, '12:00')
+            """);
+        await using var lake = await PrivateSeaweed.StartAsync();
+        string[] options = ["--no-topics", "--cast", "column t.tax to decimal(38,9)", "--exclude-columns", "t.gone"];
+        string[] advised =
+        [
+            "iceberg.tables.decimal-scale=9", "iceberg.tables.time-as-string=true",
+            "iceberg.tables.auto-create-props.write.metadata.metrics.default=truncate(16)",
+        ];
+
+        var checks = await scene.Server.RunAsync(
+            0, ["replicate", scene.Source.Url, UrlOf(lake), "--dry-run", .. options]);
+        Assert.Matches(@"greater than 100: \S*t \(price\)", checks);
+        Assert.Matches(@"type time: \S*t \(at\)", checks);
+        Assert.Matches(@"every file: \S*t \(id\)", checks);
+        Assert.All(advised, parameter => Assert.Contains(parameter, checks));
+
+        var url = string.Join('&', advised.Prepend(UrlOf(lake)))
+            + "&iceberg.tables.lower-case-columns=true&iceberg.tables.schema-case-insensitive=true";
+        Assert.DoesNotMatch("greater than 100|type time|every file",
+            await scene.Server.RunAsync(0, ["replicate", scene.Source.Url, url, .. options]));
+        await scene.ChangeAsync("INSERT INTO t VALUES (5, 100, 1, 1, 1, '13:00')");
+        var shown = await lake.PythonAsync("""
+            t = catalog.load_table('lake.t')
+            files = [len(list(t.scan(condition).plan_files())) for condition in ('id > 0', 'id = 5')]
+            dear = t.scan("price > '50.000000000'").to_arrow()['id'].to_pylist()
+            show([[' '.join(map(str, [files, dear, t.schema().find_type('at'), t.schema().column_names[-1]]))]])
+            """);
+        Assert.Equal("[2, 1] [5] string soldby", $"{shown[0][0]}");
+        await scene.CommandAsync(0, "delete");
+    }
+
+    [Fact]
     public async Task MySqlsCascadesAndVersionsReachClickHouseAndIceberg()
     {
         await using var mysql = await PrivateMySql.LeaseAsync("mysql");

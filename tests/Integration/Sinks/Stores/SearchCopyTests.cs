@@ -62,6 +62,26 @@ public sealed class SearchCopyTests(Servers servers, SearchReportTests.Server se
         await server.RunAsync(0, "pipeline", "delete", name);
     }
 
+    [Fact(Explicit = true)]
+    public async Task NamedMembersOfJsonCompareAsNumbersAndOtherJsonColumnsGetAHint()
+    {
+        await using var scene = await StepScene.StartAsync(servers, """
+            CREATE TABLE goods (id int PRIMARY KEY, typed jsonb, flat jsonb);
+            INSERT INTO goods VALUES (1, '{"price":9,"color":"red"}', '{"price":9}'), (2, '[]', NULL)
+            """);
+        var url = $"opensearch://127.0.0.1:{(await search.StartAsync()).Port}/ranges?sslmode=disable"
+            + "&json.numbers=typed.price&json.keywords=typed.color";
+
+        var checks = await scene.Server.RunAsync(0, "replicate", scene.Source.Url, url, "--no-topics");
+        await scene.ChangeAsync("""INSERT INTO goods VALUES (3, '{"price":100.5}', '{"price":100.5}')""");
+
+        Assert.Matches(@"(?s)misses 100: \S*goods \(flat\).*json\.numbers=", checks);
+        Assert.Equal(1, await CountAsync("ranges_goods", "typed.price:>50"));
+        Assert.Equal(1, await CountAsync("ranges_goods", "typed.price:>50 AND id:3"));
+        Assert.Equal(1, await CountAsync("ranges_goods", "typed.color:red"));
+        await scene.CommandAsync(0, "delete");
+    }
+
     [Theory(Explicit = true)]
     [InlineData(false)]
     [InlineData(true)]
