@@ -42,8 +42,9 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
         var isShared = new PipelineSettings(sink.Given).SharesTables;
         var plan = planner is null || isShared ? new()
             : await planner.PlanAsync(sink, capture, possible, pair.Source, IsOfOwnSourceAsync, adopts, cancellation);
-        if (!pair.CopiesSchema)
-            plan.Findings.AddRange(Caveats(tables));
+        var rules = PipelineDefinition.RulesOf(sink.Given);
+        var versioned = tables.Where(it => isShared || rules.GetValueOrDefault(it.Names.FullName)?.Mode is not null);
+        plan.Findings.AddRange(pair.CopiesSchema ? CaveatsOfGenerated(versioned) : Caveats(tables));
         plan.Findings.AddRange(CheckWidths(tables));
         if (isShared && planner is not null
             && await planner.CheckNamesAsync(sink, possible, cancellation) is [_, ..] unfit)
@@ -82,17 +83,22 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
     {
         var columns =
             tables.SelectMany(table => table.Columns, (table, column) => (table.Listed, Column: column)).ToList();
-        var generated = columns.Where(it => it.Column.IsGenerated && pair.Source.OmitsGeneratedColumns);
         return
         [
             .. ColumnCaveats.Of(columns.Where(_ => !pair.IsStream).SelectMany(
                 it => Unheld(it.Column), (it, values) => (it.Listed, it.Column.Name, values))),
-            .. ColumnCaveats.OfGenerated(generated.Select(it => (it.Listed, it.Column.Name))),
+            .. CaveatsOfGenerated(tables),
             .. pair.Target.CaveatsFor(pair.Source).Concat(pair.Target.CaveatsOf(sink))
                 .Select(finding => finding with { Severity = Severity.Hint }),
             .. CaveatsOfNewColumns(tables),
         ];
     }
+
+    private IEnumerable<Finding> CaveatsOfGenerated(IEnumerable<SurveyedTable> tables) => ColumnCaveats.OfGenerated(
+        from table in tables
+        from column in table.Columns
+        where column.IsGenerated && pair.Source.OmitsGeneratedColumns
+        select (table.Listed, column.Name));
 
     /// <summary>A column that is left out, or that a cast or a pseudonym retypes, needs no hint about its own type.
     /// </summary>

@@ -29,7 +29,8 @@ internal sealed record KeptColumns(IReadOnlyList<KeptColumn> Columns, IReadOnlyL
             join column in table.Columns on it.Name equals column.Name
             let schema = it.Schema with { Optional = !table.Key.Contains(it.Name), Default = null }
             let origin = table.Id is null || column.Id == 0 ? null : $"{table.Id}.{column.Id}"
-            select new KeptColumn(it.Name, TypeOf(column), schema.ToString()) { Origin = origin };
+            let type = TypeOf(column, isKey: table.Key.Contains(it.Name))
+            select new KeptColumn(it.Name, type, schema.ToString()) { Origin = origin };
         return new KeptColumns([.. columns], table.Key);
     }
 
@@ -67,13 +68,20 @@ internal sealed record KeptColumns(IReadOnlyList<KeptColumn> Columns, IReadOnlyL
         if (migration.Added.Select(column => column.Name).Concat(names.Values).Any(name => Find(name) is not null))
             return null;
         var renamed = Renamed(names);
-        return renamed.ConflictWith(later) is null ? renamed.With(later) : null;
+
+        // A column that is no longer generated has values, of which the log has had none.
+        var appears = later.Columns.Any(it => renamed.Find(it.Name) is null
+            && !migration.Added.Any(added => added.Name == it.Name));
+        return !appears && renamed.ConflictWith(later) is null ? renamed.With(later) : null;
     }
 
-    private static string TypeOf(ColumnDefinition column) => column.BaseType switch
+    private static string TypeOf(ColumnDefinition column, bool isKey) => (column.BaseType ?? column.Type) switch
     {
         "enum" => "text",
         "enum[]" => "text[]",
-        var plain => plain ?? column.Type,
+
+        // A key that changes its case is a deletion and a new row, so the target must tell the two apart.
+        var plain when isKey && plain.Split('.')[^1] == "citext" => "text",
+        var plain => plain,
     };
 }

@@ -169,8 +169,8 @@ internal sealed class ModeLayout
     }
 
     /// <summary>A text that is equal for the changes of one row.</summary>
-    public string IdOf(Value[] values) => _keyPlaces is [var only] ? values[only].ToString()
-        : string.Join('\0', _keyPlaces.Select(place => values[place].ToString()));
+    public string IdOf(Value[] values) => _keyPlaces is [var only] ? IdOf(only, values[only])
+        : string.Join('\0', _keyPlaces.Select(place => IdOf(place, values[place])));
 
     /// <summary>The record that finds the latest version of the row with these values' key.</summary>
     public SinkRecord LookupOf(Value[] values)
@@ -213,6 +213,20 @@ internal sealed class ModeLayout
         IRowScanner scanner, string flag, bool value, CancellationToken cancellation) =>
         scanner.ScanAsync(Probe, flag, value, cancellation)
             .Where(row => _source is null || row[OfSource.Name].Text == _source);
+
+    /// <summary>A database takes 2.50 and 2.5 for one key, and also 0 and -0.</summary>
+    private string IdOf(int place, Value value)
+    {
+        var type = Table.Fields[place].Schema.Logical;
+        if (value.Kind is DataKind.Null or DataKind.Verbatim or DataKind.Unchanged)
+            return value.ToString();
+        if (type.Kind == LogicalKind.Float && value.AsDouble == 0)
+            return "0";
+        if (type.Kind != LogicalKind.Decimal)
+            return value.ToString();
+        var digits = type.ReadNumber(value).ToString();
+        return digits.Contains('.', StringComparison.Ordinal) ? digits.TrimEnd('0').TrimEnd('.') : digits;
+    }
 
     private static Field FieldOf(KeptColumn column)
     {

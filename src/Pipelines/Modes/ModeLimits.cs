@@ -3,6 +3,7 @@ using Millrace.Connect.Copying;
 using Millrace.Connect.Sinks.Stored;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Modes;
 
@@ -42,6 +43,8 @@ internal static class ModeLimits
         {
             if (ModeLayout.Reserves(mode, name))
                 return $"the pipeline needs the name of its column {name}";
+            if (table.Key.Contains(name) && schema.Logical.Kind is LogicalKind.Json or LogicalKind.Interval)
+                return $"equal values of its key's column {name} can have different texts";
             if (!StoredFields.CanRead(schema) || table.Find(name) is null)
                 return $"the values of its column {name} cannot be read back from a target";
         }

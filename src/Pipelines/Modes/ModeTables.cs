@@ -42,6 +42,10 @@ internal sealed class ModeTables(ITarget target, Func<string, string?> modeOf, T
     public ModeLayout LayoutOf(string mode, JournalTable table, KeptColumns columns) =>
         new(mode, table, records.RoutedTopicOf(table), columns, records.SourceName);
 
+    /// <summary>Whether a change has a value for which the sink has no type.</summary>
+    public bool IsRefused(JournalTable table, ChangeEntry change) =>
+        records.Convert(table, change.Record).Failure is not null;
+
     /// <summary>Null if no copy has made the table.</summary>
     public TableVersions? Find(JournalTable table)
     {

@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
@@ -32,7 +33,7 @@ internal sealed class VersionReader(ModeLayout layout)
         var isDeleted = change.Operation is ChangeOperation.Delete or ChangeOperation.Truncate;
         var row = change.Operation != ChangeOperation.Delete ? change.Row : ChangeReader.MarkVerbatim(
             _values.KeyOf(entry).Value, HeaderOf(entry, ChangeReader.VerbatimHeader)).Struct;
-        if (Arrange(row) is not { } values)
+        if (Arrange(row) is not { } values || HeaderOf(entry, CopyOrder.Unfit) is not null)
             return null;
         if (Array.Exists(values, value => value.IsUnchanged))
             FillKey(values, entry);

@@ -5,6 +5,7 @@ using Millrace.Connect.Sinks.Stored;
 using Millrace.Connect.Verifying;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
+using Millrace.Schemas.Data;
 
 namespace Millrace.Pipelines.Modes;
 
@@ -86,6 +87,9 @@ internal sealed class VersionRepair(ModeTables tables, TableVersions versions, C
     private static UInt128 DigestOf(IReadOnlyDictionary<string, StoredValue> row) =>
         DigestStore.DigestOf(row[ISinkReader.RowKey].Text);
 
+    private static bool HasVerbatim(VersionChange change) =>
+        Array.Exists(change.Version.Values, value => value.Kind == DataKind.Verbatim);
+
     private async Task CatchUpAsync(Queue<RowVersion> fills, CancellationToken cancellation)
     {
         // The order tells the user's rows from deleted ones only if the journal has every change.
@@ -94,7 +98,7 @@ internal sealed class VersionRepair(ModeTables tables, TableVersions versions, C
         var waiting = new List<VersionChange>();
         await foreach (var entries in order.ChangesOf(Name, cancellation))
         {
-            foreach (var change in entries.Select(reader.Read))
+            foreach (var change in entries.Select(ReadIfPossible))
             {
                 _hasGap |= change is null;
                 if (change is null || change.Operation == ChangeOperation.Control)
@@ -116,6 +120,11 @@ internal sealed class VersionRepair(ModeTables tables, TableVersions versions, C
         }
 
         await FillBeforeAsync(long.MaxValue);
+
+        // A version that the target cannot hold would also stop every resync, so a resync leaves a gap there.
+        VersionChange? ReadIfPossible(ChangeEntry entry) => reader.Read(entry) is { } change
+            && !(HasVerbatim(change) && order.HasConsent(Name) && tables.IsRefused(Layout.Table.Names, entry))
+                ? change : null;
 
         async Task FillBeforeAsync(long offset)
         {

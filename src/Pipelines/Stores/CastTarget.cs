@@ -58,7 +58,8 @@ internal sealed class CastTarget(ITarget target, StoreSession session)
             View = new RewrittenView(order.View, Describe, NewRewriter),
             Tables = [.. order.Tables.Select(Describe)],
             Limit = order.Limit?.Without(casts.Keys),
-            ChangesOf = (name, token) => order.ChangesOf(name, token).Select(changes => changes.ConvertAll(Apply)),
+            ChangesOf = (name, token) => order.ChangesOf(name, token)
+                .Select(changes => changes.ConvertAll<ChangeEntry>(order.HasConsent(name) ? ApplyIfPossible : Apply)),
             IsOnlyBehind = name => order.IsOnlyBehind(name) && !casts.ContainsKey(name),
             KeepsValues = (name, column) => order.KeepsValues(name, column)
                 && casts.GetValueOrDefault(name)?.Columns.ContainsKey(column) != true,
@@ -84,6 +85,23 @@ internal sealed class CastTarget(ITarget target, StoreSession session)
         if (!_open.TryGetValue(table.FullName, out var events))
             _open[table.FullName] = events = NewEvents(table, casts);
         return events.Apply(change);
+    }
+
+    /// <summary>
+    /// A value that the source has since corrected must not stop a resync. Its change keeps the source's types, so it
+    /// still names its row, and a history takes it for a gap.
+    /// </summary>
+    private ChangeEntry ApplyIfPossible(ChangeEntry change)
+    {
+        try
+        {
+            return Apply(change);
+        }
+        catch (TableRefusedException) when (change.Migration is null)
+        {
+            var record = change.Record;
+            return change with { Record = record with { Headers = [.. record.Headers, new(CopyOrder.Unfit, [])] } };
+        }
     }
 
     private Migration Follow(Migration migration, ChangeEntry change)

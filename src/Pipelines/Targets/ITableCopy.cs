@@ -146,6 +146,9 @@ internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> T
     /// </summary>
     public Func<string, bool> MayHaveUsersRows { get; init; } = _ => false;
 
+    /// <summary>The header of a change among <see cref="ChangesOf"/> whose values a rule could not convert.</summary>
+    public const string Unfit = "__millrace.unfit";
+
     /// <summary>Reads the changes of a table's rows from the target's position to the view's.</summary>
     public Func<string, CancellationToken, IAsyncEnumerable<List<ChangeEntry>>> ChangesOf { get; init; } =
         (_, _) => AsyncEnumerable.Empty<List<ChangeEntry>>();

@@ -1,4 +1,5 @@
 using Millrace.Integration.Connect;
+using Millrace.Integration.Life.Databases;
 using Millrace.Integration.Sinks.Stores;
 using Millrace.Shared;
 
@@ -106,6 +107,62 @@ public sealed class StoreModeTests(Servers servers)
         Assert.Contains("no versions of that mode", await scene.Server.RunAsync(
             2, "replicate", scene.Source.Url, target.UrlOf(), "--no-topics", "--adopt", "--mode", "t=history"));
         Assert.DoesNotContain(scene.Source.Name, await scene.Server.RunAsync(0, "pipeline", "list"));
+    }
+
+    [Fact]
+    public async Task AKeyInAnotherSpellingAndAFormerlyGeneratedColumnKeepTheirVersions()
+    {
+        await using var scene = await StepScene.StartAsync(servers, """
+            CREATE EXTENSION citext;
+            CREATE TABLE n (id numeric PRIMARY KEY, v int);
+            CREATE TABLE u (id citext PRIMARY KEY, v int);
+            CREATE TABLE g (id int PRIMARY KEY, q int, v int GENERATED ALWAYS AS (q * 2) STORED);
+            INSERT INTO n VALUES (2.50, 1); INSERT INTO u VALUES ('Bob', 1); INSERT INTO g VALUES (1, 4)
+            """);
+        await using var target = (SqlDatabase)Database.Of("postgresql", Side.Target);
+        await target.StartAsync();
+        Assert.Contains("generated columns are left out", await scene.Server.RunAsync(0, "replicate",
+            scene.Source.Url, target.Url, "--no-topics", "--compare=off", "--mode", "n=history,u=history,g=history"));
+
+        // The pause puts both transactions into one batch.
+        await scene.CommandAsync(0, "pause");
+        await scene.Source.RunAsync("DELETE FROM n");
+        await scene.Source.RunAsync("INSERT INTO n VALUES (2.5, 7); UPDATE u SET id = 'bob'");
+        await scene.CommandAsync(0, "resume");
+        await scene.ChangeAsync("ALTER TABLE g ALTER v DROP EXPRESSION; INSERT INTO g VALUES (2, 0, 9)");
+
+        Assert.Equal("2.50 1 false, 2.50 1 true, 2.5 7 false", await VersionsAsync("n", "true", "_valid_from"));
+        Assert.Equal("Bob 1 false, Bob 1 true, bob 1 false",
+            await VersionsAsync("u", "true", "_valid_from, _current"));
+        Assert.Equal("1 8 false, 2 9 false", await VersionsAsync("g", "_current", "id"));
+        await scene.CommandAsync(0, "delete");
+
+        async Task<string?> VersionsAsync(string table, string condition, string order) =>
+            (await target.QueryAsync($"""
+                SELECT string_agg(id || ' ' || v || ' ' || _deleted, ', ' ORDER BY {order}) AS versions
+                FROM {table} WHERE {condition}
+                """))[0]["versions"];
+    }
+
+    [Theory]
+    [InlineData("t = 'N/A'")]
+    [InlineData("n = 'NaN'")]
+    public async Task AResyncLeavesOutAVersionThatTheTargetCannotHold(string mistake)
+    {
+        await using var scene = await StepScene.StartAsync(servers,
+            "CREATE TABLE c (id int PRIMARY KEY, t text, n numeric(9, 2)); INSERT INTO c VALUES (1, '12', 0)");
+        await using var target = await StoreTarget.StartAsync(new ClickHouseTarget());
+        await scene.ReplicateAsync(target.UrlOf(), "--mode", "c=history", "--cast", "column c.t to bigint");
+        await scene.Source.RunAsync($"UPDATE c SET {mistake}");
+        Assert.Contains("resync", await scene.CommandAsync(1, "verify"));
+
+        await scene.Source.RunAsync("UPDATE c SET t = '13', n = 1");
+        await scene.CommandAsync(0, "resync", "--tables", "c");
+        await scene.CommandAsync(0, "verify");
+
+        Assert.Equal("12\ttrue\n13\ttrue",
+            await target.QueryAsync("SELECT t, _uncertain FROM c FINAL ORDER BY _valid_from"));
+        await scene.CommandAsync(0, "delete");
     }
 
     [Fact]
