@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json.Serialization;
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Cdc.Tasks;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Runtime;
@@ -137,13 +138,22 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
 
     private bool HasTakenRequest(long earlier) => new PipelineStates(connectors).ReportsOf(name).Run.RepairId > earlier;
 
-    /// <summary>Repeats a pass that has found differences while the target went back in time.</summary>
+    /// <summary>Repeats a pass whose connections to the source have frozen, or that has found differences while the
+    /// target went back in time.</summary>
     /// <param name="only">Full names; null for all tables.</param>
     private async Task<VerificationPass> CompareAsync(HashSet<string>? only, CancellationToken cancellation)
     {
         for (var attempt = 1; ; attempt++)
         {
-            var pass = await CompareOnceAsync(only, cancellation);
+            var pass = await NewPassAsync(cancellation);
+            try
+            {
+                await pass.Source.WatchAsync(pass.Capture, token => CompareOnceAsync(pass, only, token), cancellation);
+            }
+            catch (FrozenException) when (attempt < MaxAttempts)
+            {
+                continue;
+            }
             if (!pass.IsStalled && pass.Tables.Values.Any(table => table.Wrong > 0) && pass.IsRewound)
             {
                 if (attempt < MaxAttempts)
@@ -155,19 +165,23 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
         }
     }
 
-    private async Task<VerificationPass> CompareOnceAsync(HashSet<string>? only, CancellationToken cancellation)
+    private async Task<VerificationPass> NewPassAsync(CancellationToken cancellation)
     {
         // The topics have the tables and columns of all readers of their capture.
         var reader = Status.IsStream ? Status.Capture : name;
         var capture = await connectors.ConfigForAsync(Status.Capture, reader, cancellation);
         var config = await connectors.ConfigAsync(name, cancellation);
-        var pass = new VerificationPass(connectors, capture, config, TimeShare);
+        return new VerificationPass(connectors, capture, config, TimeShare);
+    }
+
+    private async Task CompareOnceAsync(VerificationPass pass, HashSet<string>? only, CancellationToken cancellation)
+    {
         await (only is null ? pass.CatchUpWithMigrationsAsync(cancellation) : pass.CatchUpAsync(cancellation));
         pass.Begin();
         var checksums = pass.Sink as IChecksumTarget;
         List<ViewTable> tables;
         IReadOnlyList<DescribedTable> described;
-        await using (var view = await pass.Source.CopySourceOf(capture, _ => { })
+        await using (var view = await pass.Source.CopySourceOf(pass.Capture, _ => { })
             .OpenViewAsync(0, pass.Position?.Source, cancellation))
         {
             tables = [.. view.Tables.Where(table => only?.Contains(table.Names.FullName) != false)];
@@ -204,6 +218,5 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
         pass.Unlogged.UnionWith(
             described.Where(it => it.Creation?.Table.IsUnlogged == true).Select(it => it.Table.Names.FullName));
         pass.EndedAtMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        return pass;
     }
 }

@@ -407,6 +407,25 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
         await _pipeline.CommandAsync(0, "delete");
     }
 
+    [Fact(Explicit = true)]
+    public async Task AVerificationWhoseConnectionsFreezeBeginsAgain()
+    {
+        await CreateAsync();
+        await using var proxy = new RecordedPort(FreePort.Next());
+        await proxy.ForwardAsync(_postgres.Port);
+        _pipeline.SourceUrl = $"postgresql://app@127.0.0.1:{proxy.Number}/{_name}";
+        await FollowAsync("--compare", "off");
+        var stalled = proxy.StallAsync("sha256(", towardsServer: true);
+
+        var verification = _pipeline.CommandAsync(0, "verify");
+        await _pipeline.UntilAsync(_ => Task.FromResult(stalled.IsCompleted), () => "no checksum was requested");
+        proxy.Freeze();
+        proxy.StopStalling();
+
+        Assert.Contains("5001 rows", await verification);
+        await _pipeline.CommandAsync(0, "delete");
+    }
+
     /// <summary>Only one connection is silent, the WAL sender's or the capture's own, so each probe gets a response.
     /// </summary>
     [Theory]

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Readers;
 using Millrace.Connect.Cdc.Tasks;
 using Millrace.Connect.Cdc.Verification;
@@ -29,6 +30,11 @@ public class CapturePlugin : SourcePlugin, ICapturePlugin
 
     ICopySource ICapturePlugin.CopySourceOf(ConnectorConfig config, Action<Notice> log) =>
         _kind.NewCopySource(config, log);
+
+    Task ICapturePlugin.WatchAsync(
+        ConnectorConfig config, Func<CancellationToken, Task> work, CancellationToken cancellation) =>
+        new FreezeWatch(_kind.NewRun(config, new SourceProgress(), _ => { }), _kind.Product)
+            .RunAsync(work, cancellation);
 
     IJournal ICapturePlugin.JournalOf(ConnectorConfig config, string bootstrapServers)
     {

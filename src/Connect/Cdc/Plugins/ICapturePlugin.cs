@@ -17,6 +17,11 @@ public interface ICapturePlugin : IConnectorPlugin
     /// <summary>The capture's database, for those who copy its tables.</summary>
     internal ICopySource CopySourceOf(ConnectorConfig config, Action<Notice> log);
 
+    /// <summary>Runs work that reads the capture's database, and cancels it if its connections freeze.</summary>
+    /// <exception cref="Tasks.FrozenException">They have frozen.</exception>
+    internal Task WatchAsync(
+        ConnectorConfig config, Func<CancellationToken, Task> work, CancellationToken cancellation);
+
     /// <summary>The capture's journal, for those who read its rows, with the configuration's tables and masks.
     /// </summary>
     internal IJournal JournalOf(ConnectorConfig config, string bootstrapServers);

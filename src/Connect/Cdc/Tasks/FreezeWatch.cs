@@ -4,6 +4,9 @@ using Millrace.Connect.Cdc.Model;
 
 namespace Millrace.Connect.Cdc.Tasks;
 
+/// <summary>A database has stopped responding on open connections. New ones may work.</summary>
+internal sealed class FrozenException(string message) : TimeoutException(message);
+
 /// <summary>
 /// Ends an attempt whose connections are open but carry nothing, as behind a hung tunnel or pooler. Its own queries may
 /// rightly take minutes, so one more connection of the same age makes requests that never do. That connection can be
@@ -19,7 +22,7 @@ internal sealed class FreezeWatch(SourceRun run, string product)
 
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
 
-    /// <exception cref="TimeoutException">The attempt was cancelled, because the database did not respond.</exception>
+    /// <exception cref="FrozenException">The attempt was cancelled, because the database did not respond.</exception>
     public async Task RunAsync(Func<CancellationToken, Task> attempt, CancellationToken cancellation)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -29,7 +32,7 @@ internal sealed class FreezeWatch(SourceRun run, string product)
         await stop.CancelAsync();
         await Task.WhenAll(frozen, running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (frozen.IsCompletedSuccessfully)
-            throw new TimeoutException($"{product} has not responded on an open connection for {MaxSilentSeconds} s");
+            throw new FrozenException($"{product} has not responded on an open connection for {MaxSilentSeconds} s");
         await running;
     }
 
