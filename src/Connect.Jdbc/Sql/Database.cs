@@ -463,7 +463,8 @@ internal abstract partial class Database(JdbcSettings settings) : IAsyncDisposab
                     Remedy = RemedyFor(failure, steps[^1].Table),
                 },
                 FailureKind.Login => new ConnectorException($"cannot log in to {Place}: {message}",
-                    "check the user, the password, and the database and TLS parameters in connection.url", e),
+                    "check the user, the password, and the database and TLS parameters in connection.url. If the "
+                    + "database does not exist, create it", e),
                 FailureKind.Privilege => new ConnectorException($"the user lacks a privilege in {Place}: {message}",
                     "GRANT SELECT, INSERT, UPDATE, DELETE on the target tables and on offsets.table, and the right to "
                     + "create and alter tables if the connector is to do so", e),

@@ -75,6 +75,7 @@ internal sealed partial class ImportPlan
         before.TablesOf(source.Name).FirstOrDefault(it => it.CapturedTable == $"{table.Schema}.{table.Name}")
         ?? throw new SqlException(SqlState.UndefinedTable, $"source \"{source.Name}\" does not have {table}")
         {
-            Hint = "Add it with ALTER SOURCE. A source has no foreign or unlogged tables, and no single partitions.",
+            Hint = "Add it with ALTER SOURCE ... SET (tables = '...'), which takes the whole new list. A source has no "
+                + "foreign or unlogged tables, and no single partitions.",
         };
 }

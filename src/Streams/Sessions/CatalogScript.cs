@@ -95,6 +95,8 @@ internal sealed class CatalogScript(Catalog catalog)
             return $"its topic, {first}";
         if (entry.Alterations?.FirstOrDefault(it => Declares(entry, it.Column)) is { } changed)
             return $"the change of its column {changed.Column}";
+        if (entry.ImportedFrom is not null)
+            return "its link to the database's definition. On another server, run IMPORT VIEW instead";
         var renamed = InputsOf(entry).SelectMany(it => it.Alterations ?? [])
             .FirstOrDefault(it => it.NewName is not null && it.Generation > entry.Generation);
         return renamed is null ? null : $"the new name of column {renamed.Column}";
