@@ -1,5 +1,6 @@
 using Millrace.Integration.Connect;
 using Millrace.Integration.Life.Databases;
+using Millrace.Integration.Life.Stores;
 using Millrace.Integration.Sinks.Stores;
 using Millrace.Shared;
 
@@ -131,7 +132,8 @@ public sealed class StoreModeTests(Servers servers)
         await scene.CommandAsync(0, "resume");
         await scene.ChangeAsync("ALTER TABLE g ALTER v DROP EXPRESSION; INSERT INTO g VALUES (2, 0, 9)");
 
-        Assert.Equal("2.50 1 false, 2.50 1 true, 2.5 7 false", await VersionsAsync("n", "true", "_valid_from"));
+        // An upsert leaves the stored key as it is, so either scale is right.
+        Assert.Matches("^2.50 1 false, 2.50 1 true, 2.50? 7 false$", await VersionsAsync("n", "true", "_valid_from"));
         Assert.Equal("Bob 1 false, Bob 1 true, bob 1 false",
             await VersionsAsync("u", "true", "_valid_from, _current"));
         Assert.Equal("1 8 false, 2 9 false", await VersionsAsync("g", "_current", "id"));
@@ -145,14 +147,16 @@ public sealed class StoreModeTests(Servers servers)
     }
 
     [Theory]
-    [InlineData("t = 'N/A'")]
-    [InlineData("n = 'NaN'")]
-    public async Task AResyncLeavesOutAVersionThatTheTargetCannotHold(string mistake)
+    [InlineData("clickhouse", "t = 'N/A'")]
+    [InlineData("iceberg", "n = 'NaN'")]
+    public async Task AResyncLeavesOutAVersionThatTheTargetCannotHold(string product, string mistake)
     {
         await using var scene = await StepScene.StartAsync(servers,
             "CREATE TABLE c (id int PRIMARY KEY, t text, n numeric(9, 2)); INSERT INTO c VALUES (1, '12', 0)");
-        await using var target = await StoreTarget.StartAsync(new ClickHouseTarget());
-        await scene.ReplicateAsync(target.UrlOf(), "--mode", "c=history", "--cast", "column c.t to bigint");
+        await using var shared = new SharedServers();
+        await using var target = TargetStores.Of(product, shared);
+        await target.StartAsync();
+        await scene.ReplicateAsync(target.Url, "--mode", "c=history", "--cast", "column c.t to bigint");
         await scene.Source.RunAsync($"UPDATE c SET {mistake}");
         Assert.Contains("resync", await scene.CommandAsync(1, "verify"));
 
@@ -160,8 +164,9 @@ public sealed class StoreModeTests(Servers servers)
         await scene.CommandAsync(0, "resync", "--tables", "c");
         await scene.CommandAsync(0, "verify");
 
-        Assert.Equal("12\ttrue\n13\ttrue",
-            await target.QueryAsync("SELECT t, _uncertain FROM c FINAL ORDER BY _valid_from"));
+        var versions = await target.RowsAsync(new Table(0, "c", KeyKind.Number));
+        Assert.Equal("12 true, 13 true",
+            string.Join(", ", versions.Select(row => $"{row["t"]} {row["_uncertain"]}").Order()), ignoreCase: true);
         await scene.CommandAsync(0, "delete");
     }
 
