@@ -23,6 +23,10 @@ internal static class ViewSessions
 
     public static string WorkerNameOf(string id) => Prefix + id + WorkerSuffix;
 
+    /// <summary>One name for the sessions of all views. The name of any other session stays as it is.</summary>
+    public static string WithoutId(string name) =>
+        name.StartsWith(Prefix, StringComparison.Ordinal) ? "millrace copy" : name;
+
     public static string EndSql(string id) => "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
         + $"WHERE usename = session_user AND application_name IN ('{NameOf(id)}', '{WorkerNameOf(id)}')";
 

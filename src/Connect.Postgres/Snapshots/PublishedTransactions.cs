@@ -4,13 +4,13 @@ using Millrace.Connect.Postgres.Sessions;
 namespace Millrace.Connect.Postgres.Snapshots;
 
 /// <summary>
-/// A bitmap of which of the last sixteen million transactions were published since the connector started. Used only
-/// during a turn at the stream's head.
+/// A bitmap of which of the last sixteen million transactions were published since the connector started. It grows
+/// with them, up to 2 MiB. Used only during a turn at the stream's head.
 /// </summary>
 internal sealed class PublishedTransactions(uint next)
 {
     private const uint Size = 1 << 24;
-    private readonly BitArray _published = new((int)Size);
+    private readonly BitArray _published = new(1 << 10);
     private readonly uint _first = next;
     private uint _next = next;
 
@@ -19,8 +19,13 @@ internal sealed class PublishedTransactions(uint next)
         if (TransactionSnapshot.Precedes(transaction, _next - Size))
             return;
         for (; !TransactionSnapshot.Precedes(transaction, _next); _next++)
-            _published[(int)(_next % Size)] = false;
-        _published[(int)(transaction % Size)] = true;
+        {
+            while (_published.Length <= PlaceOf(_next))
+                _published.Length *= 2;
+            _published[PlaceOf(_next)] = false;
+        }
+        if (!TransactionSnapshot.Precedes(transaction, _first))
+            _published[PlaceOf(transaction)] = true;
     }
 
     /// <summary>Whether a transaction was published, or is too old to be tracked.</summary>
@@ -29,6 +34,8 @@ internal sealed class PublishedTransactions(uint next)
         if (TransactionSnapshot.Precedes(transaction, _first)
             || TransactionSnapshot.Precedes(transaction, _next - Size))
             return true;
-        return TransactionSnapshot.Precedes(transaction, _next) && _published[(int)(transaction % Size)];
+        return TransactionSnapshot.Precedes(transaction, _next) && _published[PlaceOf(transaction)];
     }
+
+    private int PlaceOf(uint transaction) => (int)((transaction - _first) % Size);
 }

@@ -7,8 +7,11 @@ namespace Millrace.Connect.Sources;
 /// needs no buffer of its own. The part that finds a buffer full releases it, so parts must be disposed in the order in
 /// which they were filled. Owned by the task that fills them.
 /// </summary>
+/// <param name="bufferBytes">The size that the buffers reach by doubling, so that a quiet source holds little.</param>
 internal sealed class RecordSpace(int bufferBytes)
 {
+    private const int FirstBufferBytes = 64 << 10;
+
     private byte[] _buffer = [];
     private int _used;
 
@@ -40,7 +43,8 @@ internal sealed class RecordSpace(int bufferBytes)
         if (count > _buffer.Length - _used)
         {
             (full ??= []).Add(_buffer);
-            _buffer = ArrayPool<byte>.Shared.Rent(bufferBytes);
+            var doubled = Math.Max(2 * _buffer.Length, FirstBufferBytes);
+            _buffer = ArrayPool<byte>.Shared.Rent(Math.Clamp(doubled, count, bufferBytes));
             _used = 0;
         }
         _used += count;

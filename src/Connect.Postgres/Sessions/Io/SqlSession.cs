@@ -37,23 +37,23 @@ internal static class SqlSession
     public static async Task OpenAsync(NpgsqlConnection connection, PostgresEndpoint endpoint, string applicationName,
         int timeoutSeconds, CancellationToken cancellation)
     {
+        // Npgsql keeps the catalog of types, about 250 KB, for each connection string until the process ends.
+        var loginName = ViewSessions.WithoutId(applicationName);
         try
         {
             var (_, permit) = await SessionBudget.AdmitAsync(endpoint with { Replicates = false }, applicationName,
-                () => EnterAsync(connection, endpoint, applicationName, timeoutSeconds, cancellation), cancellation);
+                () => EnterAsync(connection, endpoint, loginName, timeoutSeconds, cancellation), cancellation);
             if (permit is not null)
             {
                 ReleaseAtClose(connection, permit);
                 long process = connection.ProcessID;
                 permit.AwaitingId = () => (connection.FullState & Awaiting) != 0 ? process : null;
             }
+            if (loginName != applicationName)
+                await QueryAsync($"SET application_name = {PostgresEndpoint.Literal(applicationName)}");
             if (endpoint.IsProbe)
                 return;
-            await SessionSettings.ApplyAsync(connection.PostgreSqlVersion.Major, EncodingName(connection), async sql =>
-            {
-                await using var command = new NpgsqlCommand(sql, connection);
-                return await command.ExecuteScalarAsync(cancellation) as string;
-            });
+            await SessionSettings.ApplyAsync(connection.PostgreSqlVersion.Major, EncodingName(connection), QueryAsync);
             if (SessionBudget.Of(endpoint) is { } budget)
             {
                 await using var limit = new NpgsqlCommand(LimitSql, connection);
@@ -66,6 +66,12 @@ internal static class SqlSession
             if (e is NpgsqlException or OperationCanceledException)
                 throw;
             throw new NpgsqlException(e.Message, e);
+        }
+
+        async Task<string?> QueryAsync(string sql)
+        {
+            await using var command = new NpgsqlCommand(sql, connection);
+            return await command.ExecuteScalarAsync(cancellation) as string;
         }
     }
 
@@ -153,6 +159,13 @@ internal static class SqlSession
     private static async Task ConnectAsync(NpgsqlConnection connection, string settings, CancellationToken cancellation)
     {
         var builder = new NpgsqlConnectionStringBuilder(settings);
+
+        // With a token as its password, each login would have a connection string of its own.
+        var password = builder.Password ?? "";
+        builder.Password = null;
+#pragma warning disable CS0618 // Its successor needs a data source, which would read the catalog for each session.
+        connection.ProvidePasswordCallback = (_, _, _, _) => password;
+#pragma warning restore CS0618
         while (true)
         {
             try

@@ -117,6 +117,23 @@ public sealed class TimeoutTests(Servers servers)
         Assert.Equal([1, 2, 3], (await database.RowsAsync(connector)).Select(row => (int)row.Key["id"]!));
     }
 
+    /// <summary>The driver never frees what it has stored for a connection string, and each view has a new id.
+    /// </summary>
+    [Fact]
+    public async Task TheSessionsOfViewsHaveTheirOwnNamesAndOneConnectionString()
+    {
+        servers.Require();
+        var properties = ConnectorUnderTest.Properties(servers.Postgres, "postgres", "s");
+        var endpoint = PostgresEndpoint.Of(PostgresConfig.Of(properties));
+
+        await using var first = await SqlSession.OpenAsync(endpoint, ViewSessions.NameOf("a_1"), 0, Cancellation);
+        await using var second = await SqlSession.OpenAsync(endpoint, ViewSessions.NameOf("b_1"), 0, Cancellation);
+
+        Assert.Equal(first.ConnectionString, second.ConnectionString);
+        Assert.Equal("millrace copy:b_1", await servers.Postgres.ScalarAsync<string>("postgres",
+            $"SELECT application_name FROM pg_stat_activity WHERE pid = {second.ProcessID}"));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
