@@ -26,6 +26,7 @@ internal sealed class VersionRepair(ModeTables tables, TableVersions versions, C
     private bool _hasGap;
     private bool _hasRewritten;
     private long _differences;
+    private long _leftOut;
 
     private string Name => table.Source.Table.Names.FullName;
 
@@ -81,6 +82,8 @@ internal sealed class VersionRepair(ModeTables tables, TableVersions versions, C
     {
         if (_differences > 0)
             context.Repaired(Name, _differences);
+        if (_leftOut > 0 && !Layout.IsMirror)
+            context.Noted($"changes of {Name} that the copy could not write as versions: {_leftOut}");
         losses?.Report(order);
     }
 
@@ -101,6 +104,7 @@ internal sealed class VersionRepair(ModeTables tables, TableVersions versions, C
             foreach (var change in entries.Select(ReadIfPossible))
             {
                 _hasGap |= change is null;
+                _leftOut += change is null ? 1 : 0;
                 if (change is null || change.Operation == ChangeOperation.Control)
                     continue;
                 await FillBeforeAsync(change.Version.Change.Offset);

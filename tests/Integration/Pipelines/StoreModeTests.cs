@@ -164,6 +164,7 @@ public sealed class StoreModeTests(Servers servers)
         await scene.CommandAsync(0, "resync", "--tables", "c");
         await scene.CommandAsync(0, "verify");
 
+        Assert.Contains("could not write as versions: 1", await scene.CommandAsync(0, "status"));
         var versions = await target.RowsAsync(new Table(0, "c", KeyKind.Number));
         Assert.Equal("12 true, 13 true",
             string.Join(", ", versions.Select(row => $"{row["t"]} {row["_uncertain"]}").Order()), ignoreCase: true);
