@@ -10,6 +10,7 @@ namespace Millrace.Connect.Postgres.Snapshots;
 internal sealed class PublishedTransactions(uint next)
 {
     private const uint Size = 1 << 24;
+    private const int GrowthFactor = 2;
     private readonly BitArray _published = new(1 << 10);
     private readonly uint _first = next;
     private uint _next = next;
@@ -21,7 +22,7 @@ internal sealed class PublishedTransactions(uint next)
         for (; !TransactionSnapshot.Precedes(transaction, _next); _next++)
         {
             while (_published.Length <= PlaceOf(_next))
-                _published.Length *= 2;
+                _published.Length *= GrowthFactor;
             _published[PlaceOf(_next)] = false;
         }
         if (!TransactionSnapshot.Precedes(transaction, _first))
