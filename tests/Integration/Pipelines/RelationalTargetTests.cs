@@ -226,6 +226,9 @@ public sealed partial class RelationalTargetTests(PipelineServers servers, Binlo
         await using var pooler = await PgBouncer.StartAsync(new Uri(pipeline.TargetUrl), port, resets: false);
         var pooled = new TestDatabase(Postgres, port, "pooled",
             () => new NpgsqlConnection($"Host=127.0.0.1;Port={port};Database=pooled;Username=postgres;Pooling=false"));
+
+        // A session lists the settings of PL/pgSQL only after its first use, and a migration uses it.
+        await pooled.RunAsync("DO 'BEGIN END'");
         var before = await pooled.LinesAsync(Settings);
         pipeline.TargetUrl = pooled.Url;
 
