@@ -52,13 +52,13 @@ public sealed class UncopiedMySqlTests(PipelineServers servers, BinlogServers bi
     {
         var original = await CreateAsync("postgresql", _name);
         var copy = await CreateAsync("mysql", $"{_name}_copy");
-        await original.RunAsync("CREATE TABLE t (id time PRIMARY KEY)");
+        await original.RunAsync("CREATE TABLE t (id interval PRIMARY KEY)");
         var server = await servers.MillraceAsync();
         await server.RunAsync(0, ["replicate", original.Url, copy.Url, "--compare", "off", "--no-topics"]);
         await using var pipeline = new TestPipeline(server, _name, original, copy);
         Assert.Contains("checksums cannot compare", await pipeline.CommandAsync(0, "verify"));
 
-        await copy.RunAsync("INSERT INTO t VALUES ('10:00:00')");
+        await copy.RunAsync("INSERT INTO t VALUES ('PT10H')");
 
         Assert.Contains("not in the source", await pipeline.CommandAsync(1, "verify"));
     }

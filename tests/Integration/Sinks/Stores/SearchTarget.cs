@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -40,12 +41,21 @@ internal sealed class SearchTarget : StoreTarget
 
     public async Task<JsonNode> SendAsync(HttpMethod method, string path, string? body = null)
     {
-        using var request = new HttpRequestMessage(method, $"http://127.0.0.1:{Port}/{path}");
-        request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
-        using var response = await Http.SendAsync(request);
-        var text = await response.Content.ReadAsStringAsync();
-        Assert.True(response.IsSuccessStatusCode, text);
-        return JsonNode.Parse(text)!;
+        for (var isFirst = true; ; isFirst = false)
+        {
+            using var request = new HttpRequestMessage(method, $"http://127.0.0.1:{Port}/{path}");
+            request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
+            using var response = await Http.SendAsync(request);
+            var text = await response.Content.ReadAsStringAsync();
+
+            // A search fails if a copy deletes the index that it has just found behind the alias.
+            var hasLostIndex = response.StatusCode == HttpStatusCode.ServiceUnavailable
+                && path.Contains("/_search", StringComparison.Ordinal);
+            if (hasLostIndex && isFirst)
+                continue;
+            Assert.True(response.IsSuccessStatusCode, text);
+            return JsonNode.Parse(text)!;
+        }
     }
 
     public override bool UsesVersions => true;
