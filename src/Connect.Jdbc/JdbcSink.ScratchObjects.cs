@@ -39,13 +39,12 @@ public sealed partial class JdbcSink : IScratchObjects
         yield return new("column", $"SELECT DISTINCT {Mark} FROM {name}",
             [$"ALTER TABLE {name} ADD {Mark} varchar(20)", $"UPDATE {name} SET {Mark} = '{Mark}'"]);
 
-        var literal = database.Dialect.Literal(stored.Name);
         var index = database.Settings.Url.Product switch
         {
-            Product.Postgres => "pg_indexes WHERE schemaname = current_schema() "
-                + $"AND tablename = {literal} AND indexname = '{Mark}'",
+            Product.Postgres => "pg_index JOIN pg_class c ON c.oid = indexrelid "
+                + $"WHERE indrelid = {database.Dialect.Literal(name)}::regclass AND relname = '{Mark}'",
             Product.MySql => "information_schema.statistics WHERE table_schema = DATABASE() "
-                + $"AND table_name = {literal} AND index_name = '{Mark}'",
+                + $"AND table_name = {database.Dialect.Literal(stored.Name)} AND index_name = '{Mark}'",
             _ => null,
         };
         if (index is not null)
