@@ -34,7 +34,7 @@ internal sealed class ImportStatements(SessionContext session, ImportViews impor
             throw;
         }
         foreach (var statement in plan.Statements)
-            session.Inform($"imported {statement.Kind.Keywords().ToLowerInvariant()} {statement.Name}");
+            session.Notice($"imported {statement.Kind.Keywords().ToLowerInvariant()} {statement.Name}");
         foreach (var index in plan.Indexes)
             await ReportingAsync($"{index} is left out", () => CreateIndexAsync(index, cancellation));
         if (follows is { } isWanted)
