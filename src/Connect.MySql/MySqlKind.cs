@@ -61,7 +61,8 @@ internal sealed class MySqlKind(string product, string connectorClass) : Standar
             return null;
         var remedy = server.Code switch
         {
-            1045 or 1698 or 1130 => "correct database.user and database.password, or create the user for this host",
+            1045 or 1698 or 1130 => "correct the login (a connector's database.user and database.password), "
+                + "or create the user for this host",
             1820 or 1862 or 3118 or 4151 => "unlock the account, or give it a new password",
             3159 => "set database.ssl.mode=required",
             1044 or 1142 or 1143 or 1227 => "GRANT SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO "

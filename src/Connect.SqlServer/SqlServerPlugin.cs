@@ -77,7 +77,8 @@ internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : Standard
         var remedy = (error as SqlServerException) switch
         {
             { Number: 18452 or 18456 or 18470 or 18486 or 18487 or 18488 } =>
-                "correct database.user and database.password; the server must allow SQL Server authentication",
+                "correct the login (a connector's database.user and database.password); "
+                + "the server must allow SQL Server authentication",
             { Number: 916 } => $"in each database of database.names: CREATE USER {user} FOR LOGIN {user};",
             { IsDenied: true } => $"ALTER ROLE db_datareader ADD MEMBER {user};",
             { Number: 207 } e when e.Message.Contains("__$command_id", StringComparison.Ordinal) =>

@@ -77,6 +77,7 @@ public sealed class FlowPagesTests(Chromium chromium)
         await page.GetByLabel("Exclude").FillAsync("*notes");
         await page.ButtonAsync("Run checks");
         await Expect(checks).ToContainTextAsync("Ready to copy 1 table as shop");
+        await Expect(checks).ToContainTextAsync("--event-trigger is \"Mark migrations with a trigger in the source\"");
         await Expect(page.GetByLabel("Plan")).ToContainTextAsync("database.password=********");
         Assert.DoesNotMatch("ss(/|%2F)word", await page.ContentAsync());
     }

@@ -23,7 +23,7 @@ internal sealed class RulePlan(
         var (old, now) = (before.GetValueOrDefault(table), after.GetValueOrDefault(table));
         if (old?.Where != now?.Where)
             yield return $"where {table}: {old?.Where ?? "not set"} -> {now?.Where ?? "not set"}"
-                + (now?.Where is null ? "" : "; the target loses its other rows");
+                + (now?.Where is null ? "" : "; the target keeps only the rows that match");
     }
 
     public bool Changes(SurveyedTable table) => LinesOf(table.Names.FullName).Any();

@@ -34,6 +34,7 @@ public sealed class TraceTests
         Assert.Equal("copy: target done, topic done", await TraceAsync(0, "lines", "6", "1"));
         Assert.Equal("copy: target filtered, topic done", await TraceAsync(0, "lines", "6", "9"));
         Assert.Contains("only the last 1 offsets", await server.RunAsync(5, "trace", "orders", "0", "--depth", "1"));
+        Assert.Contains("a value for each of its columns", await server.RunAsync(5, "trace", "lines", "7"));
         await server.RunAsync(5, "trace", "missing", "7");
         await WaitAsync(2, "--for", "everybody");
         await WaitAsync(5, "--for", "sink:missing");

@@ -21,7 +21,7 @@ internal static class PostgresErrors
             "55000" when IsRetriable(error) => null,
             "08P01" => OfPooler(error, endpoint),
             "28P01" => ($"PostgreSQL at {where} refused the password of user {endpoint.User}: {text}",
-                $"correct database.password, or: ALTER ROLE {user} PASSWORD '...';"),
+                $"correct the password (a connector's database.password), or: ALTER ROLE {user} PASSWORD '...';"),
             "28000" when text.Contains("client certificate", StringComparison.Ordinal) => (
                 $"PostgreSQL at {where} refused user {endpoint.User}: {text}",
                 "check that database.sslcert and database.sslkey name readable files with a certificate that the "
@@ -30,7 +30,8 @@ internal static class PostgresErrors
                 $"allow it in pg_hba.conf, e.g.: host all {endpoint.User} <client IP>/32 scram-sha-256, then: "
                 + $"SELECT pg_reload_conf(); or create it: CREATE ROLE {user} LOGIN REPLICATION PASSWORD '...';"),
             "3D000" => ($"database {endpoint.Database} does not exist at {where}: {text}",
-                $"correct database.dbname, or: CREATE DATABASE {PostgresEndpoint.Quoted(endpoint.Database)};"),
+                "correct the name (a connector's database.dbname), or: "
+                + $"CREATE DATABASE {PostgresEndpoint.Quoted(endpoint.Database)};"),
             "42501" or "55000" when Routine(error) == "CheckMyDatabase" => (
                 $"user {endpoint.User} may not connect to database {endpoint.Database}: {text}",
                 $"GRANT CONNECT ON DATABASE {PostgresEndpoint.Quoted(endpoint.Database)} TO {user}; "

@@ -73,7 +73,8 @@ internal sealed class PostgresLogin(PostgresEndpoint endpoint, X509Certificate2?
         IsComplete = request == Ok;
         if (!IsComplete && endpoint.Password.Length == 0)
             throw new AuthenticationFailedException(
-                $"the server requests a password for user {endpoint.User}, and none is set", "set database.password");
+                $"the server requests a password for user {endpoint.User}, and none is set",
+                "give the password (a connector's database.password)");
         return request switch
         {
             Cleartext => Encoding.UTF8.GetBytes(endpoint.Password + '\0'),

@@ -22,7 +22,7 @@ internal sealed class PipelineProgress(PipelineCall call, string name)
     public static string Line(PipelineStatus status, double rowsPerSecond)
     {
         if (status is not { State: "copying", CopiedRows: { } rows })
-            return status.State == "indexing" ? "indexing: creating indexes and foreign keys"
+            return status.State == "indexing" ? "indexing: finishing the copy, with any indexes and foreign keys"
                 : $"{status.State}, lag {status.LagSeconds:0.0} s"
                     + (status.Snapshot is { } snapshot ? $", reading {snapshot}" : "");
         var left = (status.EstimatedRows ?? 0) - rows;

@@ -34,6 +34,8 @@ internal sealed class Policy(PipelineOption option)
         _ => null,
     };
 
+    public bool IsNamedIn(string remedy) => remedy.Contains(Option, StringComparison.Ordinal);
+
     /// <summary>The consent to adopt rows is for the tables of one request, so the form never repeats it.</summary>
     public string Read(PipelineOptions stored) => option.ValueIn(stored) switch
     {
