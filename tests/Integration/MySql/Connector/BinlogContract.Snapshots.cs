@@ -280,7 +280,7 @@ public abstract partial class BinlogContract
     [InlineData("b", "a")]
     public async Task TheLockGivesWayToATransactionOfSeveralTables(string first, string second)
     {
-        Assert.SkipWhen(HasGtids, "a commit that never ends needs a server without GTIDs");
+        Assert.SkipWhen(HasGtids, "the server must start without GTIDs, for a commit that never ends");
         await using var source = await DatabaseAsync("CREATE TABLE a (id int PRIMARY KEY)",
             "CREATE TABLE b (id int PRIMARY KEY, a int, FOREIGN KEY (a) REFERENCES a (id))");
         await using var rig = Connector(source, await source.PlainUserAsync());
@@ -304,7 +304,7 @@ public abstract partial class BinlogContract
     [Fact]
     public async Task PipelineLocksOnlyTablesWithoutAKey()
     {
-        Assert.SkipUnless(HasGtids && _product == "mysql", "only MySQL with GTIDs starts during a commit");
+        Assert.SkipUnless(HasGtids && _product == "mysql", "only MySQL with GTIDs starts during such a commit");
         await using var source = await DatabaseAsync(Simple, "CREATE TABLE u (n int)");
         await using var rig = Connector(
             source, [.. await source.PlainUserAsync(), "journal.topic=journal", "journal.secret=secret"]);
