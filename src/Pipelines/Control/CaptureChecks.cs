@@ -61,8 +61,10 @@ internal sealed class CaptureChecks(IConnectors connectors, ConnectorConfig capt
             .ConvertAll(it => it.Name == SourceScheme.LogNotKept ? it with { Severity = Severity.Error } : it);
         using var topics = new PipelineTopics(capture, connectors.BootstrapServers);
         if (await topics.NamesAsync(cancellation) is [_, ..] names)
-            found.Add(new Finding("topics_exist", $"{Reader.Copy} would also get the records that these topics "
-                + $"have already: {NameList.Of(names)}", $"{Reader.RenameRemedy}, or delete the topics"));
+            found.Add(new Finding("topics_exist",
+                $"these topics exist already, so {Reader.Copy} would get any records in them: {NameList.Of(names)}",
+                $"{Reader.RenameRemedy}, or delete each topic, as with 'millrace topic delete {names[0]}'. "
+                + "First stop its consumers, because they can create it again"));
         return found;
     }
 

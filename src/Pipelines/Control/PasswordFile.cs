@@ -10,6 +10,9 @@ namespace Millrace.Pipelines.Control;
 /// <param name="path">Null if there is none.</param>
 internal sealed class PasswordFile(DatabaseUrl url, string? path)
 {
+    private const string NotAllowed = "the server may not read that file. To allow it, set config.providers=file and "
+        + "config.providers.file.param.allowed.paths in the server's settings";
+
     /// <summary>
     /// Puts a reference in the password's place if the server may read the file for the caller, and finds the same
     /// password there. Otherwise it adds a warning.
@@ -35,7 +38,8 @@ internal sealed class PasswordFile(DatabaseUrl url, string? path)
         }
         catch (ConfigException refused)
         {
-            reason = refused.Remedy;
+            // The refusal would quote a reference that the user has not written.
+            reason = refused.IsOfProviderSettings ? NotAllowed : refused.Remedy;
         }
         found.Add(new Finding("password_stored", $"the password is stored, and {path} is not read again: {reason}",
             "run this command again whenever the password changes")

@@ -129,6 +129,18 @@ public sealed class PipelineTopicsTests(PipelineServers servers) : IClassFixture
     }
 
     [Fact]
+    public async Task AnExistingTopicIsRefusedWithTheCommandThatDeletesIt()
+    {
+        await Admin.CreateTopicsAsync([new() { Name = Orders }]);
+
+        var refusal = await _server.RunAsync(2, "replicate", _pipeline.SourceUrl, _pipeline.TargetUrl);
+
+        Assert.Contains($"'millrace topic delete {Orders}'", refusal);
+        await _server.RunAsync(0, "topic", "delete", Orders);
+        await CreatePipelineAsync();
+    }
+
+    [Fact]
     public async Task ARowThatIsTooLargeStopsNothingAndADeletedTopicIsWrittenAgain()
     {
         await CreatePipelineAsync();

@@ -70,6 +70,7 @@ public sealed class ProductPairTests(Servers servers, BinlogServers binlogs)
         await mysql.ScriptAsync($"GRANT ALL ON {_name}.* TO {_name}");
 
         var printed = await server.RunAsync(0, replicate);
+        Assert.Contains($"{file} is not read again: the server may not read that file", printed);
         foreach (var expected in (string[])["after the point: public.people (any_number)", "public.people (twice)",
             "768 characters in a key or unique column: public.people (email)", "partial of public.visits"])
             Assert.Contains(expected, printed);
