@@ -17,9 +17,7 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
 {
     private readonly JdbcSettings _settings = database.Settings;
     private readonly HashSet<ChangeKind> _reported = [];
-    private readonly Tombstones? _tombstones = database.Settings is
-    { Deletes: true, Names.UsesSource: true, Keys: not KeyMode.RecordValue }
-            ? new(log, topicsNameTables: database.Settings.FollowsMigrations) : null;
+    private readonly Tombstones? _tombstones = Tombstones.For(database.Settings, log);
     private readonly UnchangedValues _unchanged = new(database);
     private readonly HashSet<int> _keyHashes = [];
 

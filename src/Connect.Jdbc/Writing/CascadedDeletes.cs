@@ -18,6 +18,9 @@ internal sealed class CascadedDeletes(Database database, Tables tables, Action<F
 
     private readonly Dictionary<(string Topic, bool ChangesKey), long> _checkedAtMs = [];
 
+    /// <summary>It logs nothing, because the writer reports a tombstone that has no table.</summary>
+    private readonly Tombstones? _tombstones = Tombstones.For(database.Settings, _ => { });
+
     public static bool Applies(Database database) =>
         database.Settings is { Deletes: true, FollowsTransactions: false, IsPipeline: false }
         && database.Dialect.EnforcesKeys;
@@ -26,9 +29,10 @@ internal sealed class CascadedDeletes(Database database, Tables tables, Action<F
     public async Task CheckAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
         var now = Environment.TickCount64;
-        foreach (var record in records)
+        foreach (var given in records)
         {
-            if (record.Kind != ChangeKind.Delete)
+            var record = _tombstones?.Located(given) ?? given;
+            if (BatchPlanner.OperationOf(database.Settings, record) != Operation.Delete)
                 continue;
             var (topic, changesKey) = (record.Partition.Topic, UnchangedValues.BeginsKeyChange(record));
             var isChecked = _checkedAtMs.TryGetValue((topic, changesKey), out var last) && now - last < MaxAgeMs;

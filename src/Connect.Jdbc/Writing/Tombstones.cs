@@ -1,5 +1,6 @@
 using Millrace.Base;
 using Millrace.Client;
+using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Data;
 
@@ -21,6 +22,11 @@ internal sealed class Tombstones(Action<Notice> log, bool topicsNameTables)
     private readonly Dictionary<string, SourceTable?> _sources = [];
     private Previous? _previous;
     private bool _hasReported;
+
+    /// <summary>Null if tombstones delete nothing, or if their topics name their tables.</summary>
+    public static Tombstones? For(JdbcSettings settings, Action<Notice> log) =>
+        settings is { Deletes: true, Names.UsesSource: true, Keys: not KeyMode.RecordValue }
+            ? new(log, topicsNameTables: settings.FollowsMigrations) : null;
 
     /// <summary>The fields of an event's source that name its table.</summary>
     public static Struct SourceOf(string schema, string table) =>
