@@ -44,6 +44,10 @@ public sealed class SearchCopyTests(Servers servers, SearchReportTests.Server se
 
         await SendAsync(HttpMethod.Put, "new_docs/_doc/stale", "{}");
         await postgres.SqlAsync(name, "ALTER TABLE docs ALTER n TYPE text USING 'n' || n");
+        await Poll.Until(async () => await InProcess.Try("", "pipeline", "status", name, "--http", server.Http)
+            is (not 0, var output, var errors) && (output + errors).Contains(
+                "would delete 1 row that only the target has", StringComparison.Ordinal), () => server.Errors);
+        await server.RunAsync(0, "pipeline", "resync", name, "--tables", "public.docs", "--wait");
         await server.RunAsync(0, "pipeline", "verify", name);
         Assert.Equal(1, await CountAsync("mine", "title:run AND n:n1 AND meta.color:red"));
         var rebuilt = await IndexAsync("new_docs");
