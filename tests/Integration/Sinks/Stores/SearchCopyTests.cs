@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Millrace.Connect;
 using Millrace.Connect.Http.Search;
 using Millrace.Connect.Sinks;
+using Millrace.Integration.Commands;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Pipelines;
 using Millrace.Pipelines.Sinks;
