@@ -136,7 +136,7 @@ public sealed class PipelineTopicsTests(PipelineServers servers) : IClassFixture
         var refusal = await _server.RunAsync(2, "replicate", _pipeline.SourceUrl, _pipeline.TargetUrl);
 
         Assert.Contains($"'millrace topic delete {Orders}'", refusal);
-        await _server.RunAsync(0, "topic", "delete", Orders);
+        await PipelineCommands.RunAsync(0, "topic", "delete", Orders, "--bootstrap", _server.Bootstrap);
         await CreatePipelineAsync();
     }
 
