@@ -19,7 +19,7 @@ public sealed partial class Binder
         CheckOperands(
             [.. args, filter, .. frame?.Keys ?? [], .. order.Select(key => key.Expr)], isWindow: frame is not null);
         var value = args.FirstOrDefault()?.Typed() ?? Expr.True;
-        if (term.IsDistinct && !order.All(key => key.Expr.IsSame(value.AsKey().AsOrdered())))
+        if (term.IsDistinct && !order.All(key => IsArgument(key.Expr, term, value)))
             throw new SqlException(SqlState.SyntaxError, "with DISTINCT, an aggregate can order only by its argument");
         if (name == "string_agg" && (value.Type.IsPadded || value.Type == SqlType.Citext))
             value = value.Cast(SqlType.Text);
@@ -77,6 +77,13 @@ public sealed partial class Binder
             return args.Length < 3 ? lag : Functions.Call("case",
                 Functions.Call(">", Make("row_number", Expr.True, SqlType.BigInt), Number(offset)), lag, args[2]);
         }
+    }
+
+    /// <param name="value">What the call aggregates. For a user's aggregate, that is a row of its arguments.</param>
+    private bool IsArgument(Expr sortKey, Term call, Expr value)
+    {
+        Expr[] arguments = value.Is("row") && OverloadsOf(call).Any(IsFold) ? [.. value.Args] : [value];
+        return arguments.Any(argument => sortKey.IsSame(argument.AsKey().AsOrdered()));
     }
 
     private static Expr DerivedAggregate(Term call, Expr[] args, Func<string, Expr, Expr> aggregate) =>

@@ -62,6 +62,10 @@ public sealed partial class Binder
         {
             // A user's function may fit.
         }
+        catch (SqlException e) when (e.State == SqlState.WrongObjectType && overloads.Any(IsFold))
+        {
+            // No built-in aggregate has this name, and a user's may take the DISTINCT or the FILTER.
+        }
         if (overloads.Any(IsFold) && Choose(call, args, overloads) is { Function.Fold: { } fold } it)
             return BindFold(call, it, fold, scope);
         if (call.IsDistinct || call.Filter is not null || call.Over is not null || call.OrderBy.Count > 0)

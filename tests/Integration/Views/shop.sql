@@ -53,6 +53,9 @@ CREATE VIEW "Odd ones" AS SELECT id, label(id), name = 'MIA' AS is_mia, region <
     index(region, 'de'), (SELECT all_of(ARRAY[e.id] ORDER BY e.id) FROM events e), initials(),
     uuid_generate_v3(uuid_ns_url(), name), uuid_generate_v5(uuid_ns_dns(), name), uuid_ns_oid(), uuid_nil(),
     (SELECT count(*) FROM ONLY old_events) AS old_events,
+    (SELECT path_of(DISTINCT chr(100 - e.id)) FROM events e, events again) AS each_once,
+    (SELECT path_of(DISTINCT chr(100 + e.id) ORDER BY chr(100 + e.id) DESC) FROM events e, events again) AS falling,
+    (SELECT path_of(e.initial ORDER BY e.id) FILTER (WHERE e.id > 1) FROM events e) AS filtered,
     'now'::text::date > '2020-01-01' AS is_late FROM customers;
 CREATE VIEW secrets AS SELECT id, secret FROM customers;
 CREATE VIEW searched AS SELECT id, to_tsvector(note) FROM paid;
