@@ -104,7 +104,6 @@ public sealed class RestorePointTests : IDisposable
         Directory.Move(unmounted, store);
         old.Process.Thaw();
         await InProcess.Run("", "backup", "now", "--http", old.Http);
-        await ADeletedSegmentFailsTheCommandsAsync(old);
         Assert.Equal(0, await old.Terminate());
 
         await File.WriteAllTextAsync(_bucket.Objects("cluster/points")[^1], "", TestContext.Current.CancellationToken);
@@ -112,6 +111,29 @@ public sealed class RestorePointTests : IDisposable
         await _bucket.RunAsync(0, "--data", _bucket.PathOf("new"), "--allow-missing");
         await using var restored = await _bucket.StartAsync("new");
         Assert.Equal(["before", "meanwhile"], Values(restored.Bootstrap, "orders"));
+    }
+
+    [Fact]
+    public async Task ADeletedSegmentFailsTheCommands()
+    {
+        // A leader soon checks its objects, and uploads a missing one again. The long interval delays that check.
+        await using var server = await _bucket.StartAsync("old", "remote.log.manager.task.interval.ms=3600000");
+        var cli = new CommandLine(server.Bootstrap);
+        await cli.Run($"topic create orders {Tiered}");
+        await cli.Feed("first\n", "produce orders");
+        await InProcess.Run("", "backup", "now", "--http", server.Http);
+
+        var (segment, version) = (_bucket.Objects().First(it => Path.GetExtension(it) == ".log"), _bucket.PathOf("v"));
+        File.Move(segment, version);
+        foreach (var command in (string[])["status", "now"])
+        {
+            var (code, _, errors) = await InProcess.Try("", "backup", command, "--http", server.Http);
+            Assert.NotEqual(0, code);
+            Assert.Contains($"{Path.GetFileName(segment)} is missing", errors);
+        }
+
+        File.Move(version, segment);
+        await InProcess.Run("", "backup", "status", "--http", server.Http);
     }
 
     [Fact(Explicit = true)]
@@ -169,20 +191,5 @@ public sealed class RestorePointTests : IDisposable
         await using var restored = await _bucket.StartAsync("new");
         Assert.Equal(["paid"], Values(restored.Bootstrap, "payments"));
         Assert.Equal(1, Committed(restored.Bootstrap, "billing", "payments"));
-    }
-
-    private async Task ADeletedSegmentFailsTheCommandsAsync(MillraceServer server)
-    {
-        var (segment, version) = (_bucket.Objects().First(it => Path.GetExtension(it) == ".log"), _bucket.PathOf("v"));
-        File.Move(segment, version);
-        foreach (var command in (string[])["status", "now"])
-        {
-            var (code, _, errors) = await InProcess.Try("", "backup", command, "--http", server.Http);
-            Assert.NotEqual(0, code);
-            Assert.Contains($"{Path.GetFileName(segment)} is missing", errors);
-        }
-
-        File.Move(version, segment);
-        await InProcess.Run("", "backup", "status", "--http", server.Http);
     }
 }
