@@ -75,6 +75,10 @@ public sealed class FlinkSourceTests(AppServers servers) : IClassFixture<AppServ
                 .FindAll(line => line.Contains("job_stalled", StringComparison.Ordinal));
             return stalled.Count > 0 && stalled.TrueForAll(line => line.Contains(Views[0], StringComparison.Ordinal));
         }, () => $"stalled: {string.Join('\n', stalled)}", TimeSpan.FromMinutes(5));
+
+        // The next test's source needs a slot of the same name on this server.
+        await flink.CancelAsync(jobs[1]);
+        await sql.QueryAsync("DROP SOURCE shop CASCADE");
     }
 
     [Fact]
