@@ -33,10 +33,11 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     private const long HistoryMsPerTable = 5;
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan StoreInterval = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan LastStoreTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(2);
 
     private volatile bool _isLoaded;
     private StateTopic? _state;
+    private long? _retries;
 
     public RunProgress Progress { get; } = new(TimeProvider.System, LogOf(output, name))
     {
@@ -77,8 +78,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         await Task.WhenAll(run.RunAsync(cancellation), KeepStoredAsync(cancellation))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         host.CopyPartners.RemoveTopics(capture, Progress);
-        using var timeout = new CancellationTokenSource(LastStoreTimeout);
-        await StoreAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await TryStoreAsync();
         Interlocked.Exchange(ref _state, null)?.Dispose();
     }
 
@@ -139,6 +139,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         var kept = isPipeline ? await context.Kept.ReadAsync(cancellation) : null;
         var database = ((ICapturePlugin)plugins.Of(source.Given)).CopySourceOf(source, context.Log);
         Target = await (Sql?.Open ?? OpenTargetAsync)(context, cancellation);
+        if (isPipeline && WatchesLateWrites(config))
+            await SuspectLateWritesAsync();
         var journal = JournalOf(source);
         var scheme = plugins.SourceOf(source);
         var rules = new TableRules(scheme, Sql?.Source.AsSink() ?? config.Given);
@@ -176,6 +178,29 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         string Listed(string table) => scheme.ListedNameOf(source, table);
     }
 
+    private TargetLimits? LimitsOf(ConnectorConfig config) =>
+        config.Given.GetValueOrDefault(PipelineSettings.ToProperty) is { Length: > 0 } url
+            ? host.Connectors.Plugins.TargetOf(url).Limits : null;
+
+    private bool WatchesLateWrites(ConnectorConfig config) => LimitsOf(config) is { TakesLateWrites: true } limits
+        && new PipelineSettings(config.Given).CompareFor(limits) != CompareMode.Off;
+
+    /// <summary>
+    /// A session that was not closed may have left a write on its way to a target that cannot fence it. The report is
+    /// stored before the session writes, so that it tells the next run of a crash at any later time.
+    /// </summary>
+    private async Task SuspectLateWritesAsync()
+    {
+        var run = Progress.Summary;
+        if (_retries == run.Retries)
+            return;
+        if (run.IsRunning)
+            Progress.Suspect(Progress.Report.Tables.Select(table => table.Name));
+        _retries = run.Retries;
+        Progress.Update(report => report with { IsRunning = true });
+        await TryStoreAsync();
+    }
+
     private async Task<bool> IsStillSafeAsync(TargetContext context, CancellationToken cancellation) =>
         await CutoverMark.IsStillSafeAsync(context.Notes, Progress.Summary.WrittenAtMs(), cancellation);
 
@@ -192,8 +217,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         if (rules.HasModes)
             target = Target = new ModeTarget(store, rules.ModeOf, sink, context);
         if (store.KeepsHistory || context.Source?.HasDefinitions != true
-            || context.Config.Given.GetValueOrDefault(PipelineSettings.ToProperty) is not { Length: > 0 } url
-            || plugins.TargetOf(url).Limits is not { TakesCasts: true } limits)
+            || LimitsOf(context.Config) is not { TakesCasts: true } limits)
             return target;
         return new StoreSession(store, sink, database, context) { Rules = rules }.Around(target, limits);
     }
@@ -300,6 +324,12 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             (stored, storedAtMs) = (now, Progress.NowMs);
             await StoreAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    private async Task TryStoreAsync()
+    {
+        using var timeout = new CancellationTokenSource(StoreTimeout);
+        await StoreAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>A write would create the topic of a deleted capture again.</summary>

@@ -2,6 +2,7 @@ using System.Globalization;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Products;
 
 namespace Millrace.Pipelines.Targets;
 
@@ -113,6 +114,10 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
         "off" => CompareMode.Off,
         var text => throw new ConfigException(CompareProperty, text, "must be report, repair or off"),
     };
+
+    /// <summary>The mode in effect. By default, a target that bills its reads or may sleep is not compared.</summary>
+    public CompareMode CompareFor(TargetLimits limits) =>
+        Compare ?? (limits.HasCostlyReads || IdleCheck is not null ? CompareMode.Off : CompareMode.Report);
 
     /// <summary>The share of the time in which the steady comparison reads.</summary>
     public double CompareShare => (Number(CompareShareProperty, 1, 1000) ?? 5) / 1000.0;

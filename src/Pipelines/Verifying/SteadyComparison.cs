@@ -29,13 +29,11 @@ internal sealed class SteadyComparison(
     /// <summary>Ends a turn whose connection is frozen.</summary>
     private static readonly TimeSpan TurnTimeout = TimeSpan.FromSeconds(60);
 
-    private readonly CompareMode? _chosen = new PipelineSettings(config.Given).Compare;
+    private readonly PipelineSettings _settings = new(config.Given);
     private readonly double _share = new PipelineSettings(config.Given).CompareShare;
-    private readonly bool _letsTargetSleep = new PipelineSettings(config.Given).IdleCheck is not null;
     private ComparisonCursor? _cursor;
     private string? _stored;
     private string? _lastSuspect;
-    private long? _retries;
     private bool _hasReconnected;
 
     /// <summary>Its clock starts when the pipeline first follows.</summary>
@@ -58,10 +56,9 @@ internal sealed class SteadyComparison(
     /// <summary>Called once a second from the time when the run has its stored report.</summary>
     public async Task StepAsync(ITargetNotes notes, CancellationToken cancellation)
     {
-        var mode = _chosen ?? (Limits.HasCostlyReads || _letsTargetSleep ? CompareMode.Off : CompareMode.Report);
+        var mode = _settings.CompareFor(Limits);
         if (mode == CompareMode.Off)
             return;
-        SuspectLateWrites();
         var state = Reports.State;
         _hasReconnected |= state == PipelineStatus.Retrying && progress.Summary.HasCopied;
         if (state != PipelineStatus.Following || progress.Summary.LagSecondsAt(progress.NowMs) > MaxLagSeconds)
@@ -112,19 +109,6 @@ internal sealed class SteadyComparison(
         && !Followed().Exists(verdicts.AcceptsExtraRows) ? tables : [];
 
     private bool IsUrgent(TableCheck check) => check.SuspectedAtMs > progress.NowMs - MaxUrgentMs;
-
-    /// <summary>A session that was not closed may have left a write on its way to a target that cannot fence it.
-    /// </summary>
-    private void SuspectLateWrites()
-    {
-        var run = progress.Summary;
-        if (!Limits.TakesLateWrites || _retries == run.Retries)
-            return;
-        if (_retries is not null || run.IsRunning)
-            progress.Suspect(progress.Report.Tables.Select(table => table.Name));
-        _retries = run.Retries;
-        progress.Update(report => report with { IsRunning = true });
-    }
 
     /// <summary>A server that has restarted may have run without its log in between.</summary>
     private async Task SuspectRestartAsync(CancellationToken cancellation)

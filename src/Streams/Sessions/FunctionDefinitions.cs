@@ -62,7 +62,7 @@ internal sealed class FunctionDefinitions(SessionContext session)
         var keepsParameters = old.Parameters.Zip(function.Parameters, IsKept).All(isKept => isKept);
         if (!keepsParameters || old.ReturnsSet != function.ReturnsSet || !old.Results.SequenceEqual(function.Results))
             throw new SqlException(SqlState.InvalidFunction,
-                $"cannot replace \"{function.Name}\": it must keep its result, its parameters' names  and defaults",
+                $"cannot replace \"{function.Name}\": it must keep its result, its parameters' names and defaults",
                 function.Name.At)
             {
                 Hint = "Drop it first.",

@@ -1,7 +1,12 @@
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json.Nodes;
 using Millrace.Integration.Migrations;
 using Millrace.Integration.Sinks.Jdbc;
 using Millrace.Integration.Sinks.Stores;
+using Millrace.Integration.Sql;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Status;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Pipelines;
@@ -218,6 +223,7 @@ public sealed class ComparisonTests(PipelineServers servers) : IClassFixture<Pip
         // The row stands for an insert of the former owner that arrives after a truncate.
         await pipeline.Source.RunAsync("TRUNCATE b");
         await pipeline.UntilAsync(async _ => await CountAsync("b") == "0", () => "the truncate");
+        Assert.True((await StoredReportAsync(server)).IsRunning, "a crash at this time would go unnoticed");
         await pipeline.CommandAsync(0, "verify"); // It waits for the position, so the truncate is not repeated.
         await server.Kill();
         await store.QueryAsync("INSERT INTO b (id, n) VALUES (1, 1)");
@@ -267,6 +273,15 @@ public sealed class ComparisonTests(PipelineServers servers) : IClassFixture<Pip
         await pipeline.SendAsync(HttpMethod.Patch, $"connectors/{_name}/config",
             new JsonObject { ["pipeline.compare.permille"] = $"{permille}" });
         await pipeline.UntilStatusAsync("\"following\"");
+    }
+
+    /// <summary>The report that a run would find after a crash. A record's value begins with its seal.</summary>
+    private async Task<RunReport> StoredReportAsync(MillraceServer server)
+    {
+        var notes = await SqlClient.ReadAsync(server.Bootstrap, StateTopic.NameOf(_name));
+        var last = notes.Last(note => Encoding.UTF8.GetString(note.Key!) == $"{_name}/{RunReport.Note}");
+        var packed = Encoding.ASCII.GetString(last.Value.AsSpan(HMACSHA256.HashSizeInBytes));
+        return StoredJson.Read<RunReport>(StoredJson.Unpack(packed));
     }
 
     /// <summary>Runs the first command that a finding names.</summary>
