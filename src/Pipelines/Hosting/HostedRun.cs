@@ -139,8 +139,6 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         var kept = isPipeline ? await context.Kept.ReadAsync(cancellation) : null;
         var database = ((ICapturePlugin)plugins.Of(source.Given)).CopySourceOf(source, context.Log);
         Target = await (Sql?.Open ?? OpenTargetAsync)(context, cancellation);
-        if (isPipeline && WatchesLateWrites(config))
-            await SuspectLateWritesAsync();
         var journal = JournalOf(source);
         var scheme = plugins.SourceOf(source);
         var rules = new TableRules(scheme, Sql?.Source.AsSink() ?? config.Given);
@@ -239,10 +237,16 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     private DeletionRule DeletionsOf(TargetContext context) => Sql is not null ? new()
         : name == capture ? new() { SkipsDeletes = context.Deletions.SkipsDeletes } : context.Deletions;
 
-    private async Task<ITarget> OpenTargetAsync(TargetContext context, CancellationToken cancellation) =>
-        host.Connectors.Plugins.Of(context.Config.Given) is not SinkPlugin { Sink: var sink }
-            ? await TopicsTarget.OpenAsync(host.Connectors.Plugins, context, cancellation)
-            : await SinkTarget.OpenAsync(sink, context, cancellation);
+    private async Task<ITarget> OpenTargetAsync(TargetContext context, CancellationToken cancellation)
+    {
+        if (host.Connectors.Plugins.Of(context.Config.Given) is not SinkPlugin { Sink: var sink })
+            return await TopicsTarget.OpenAsync(host.Connectors.Plugins, context, cancellation);
+        var watchesLateWrites = WatchesLateWrites(context.Config);
+        var target = await SinkTarget.OpenAsync(sink, context, cancellation);
+        if (watchesLateWrites)
+            await SuspectLateWritesAsync();
+        return target;
+    }
 
     private ILookup<string, string> PlainSinks() => host.Connectors.States
         .Where(it => it.State != "STOPPED").Select(it => it.Name)
