@@ -29,6 +29,8 @@ internal sealed class SteadyComparison(
     /// <summary>Ends a turn whose connection is frozen.</summary>
     private static readonly TimeSpan TurnTimeout = TimeSpan.FromSeconds(60);
 
+    /// <summary>It is read at once, so that an invalid value fails the task. Nobody sees a step's errors.</summary>
+    private readonly CompareMode? _chosen = new PipelineSettings(config.Given).Compare;
     private readonly PipelineSettings _settings = new(config.Given);
     private readonly double _share = new PipelineSettings(config.Given).CompareShare;
     private ComparisonCursor? _cursor;
@@ -56,7 +58,7 @@ internal sealed class SteadyComparison(
     /// <summary>Called once a second from the time when the run has its stored report.</summary>
     public async Task StepAsync(ITargetNotes notes, CancellationToken cancellation)
     {
-        var mode = _settings.CompareFor(Limits);
+        var mode = _chosen ?? _settings.CompareFor(Limits);
         if (mode == CompareMode.Off)
             return;
         var state = Reports.State;
