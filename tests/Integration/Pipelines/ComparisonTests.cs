@@ -31,6 +31,22 @@ public sealed class ComparisonTests(PipelineServers servers) : IClassFixture<Pip
     private readonly string _name = "c" + Guid.NewGuid().ToString("N")[..8];
 
     [Fact]
+    public async Task AnInvalidModeStopsThePipelineUntilItIsCorrected()
+    {
+        await using var pipeline = await PipelineAsync(Small);
+        await pipeline.ReplicateAsync("--no-topics");
+        var route = $"connectors/{_name}/config";
+
+        await pipeline.SendAsync(HttpMethod.Patch, route, new JsonObject { ["pipeline.compare"] = "bad" });
+        await pipeline.UntilFailedAsync("must be report, repair or off");
+
+        await pipeline.Source.RunAsync("UPDATE a SET n = -n");
+        await pipeline.SendAsync(HttpMethod.Patch, route, new JsonObject { ["pipeline.compare"] = "off" });
+        await Poll.Until(async () => $"{(await StatusAsync(pipeline))["state"]}" == "following", () => "following");
+        await pipeline.UntilEqualAsync();
+    }
+
+    [Fact]
     public async Task VerifySetsTheStatusOfEachTableUntilACutover()
     {
         await using var pipeline = await PipelineAsync(Small);
