@@ -7,6 +7,7 @@ using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Targets;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
@@ -198,7 +199,11 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
         if (ofCapture is not null)
             return new SourceDelay($"connector {connector.Name} has the finding {ofCapture.Name} in its status",
                 SourceOptions.Reword(ofCapture, entry.Name));
-        return (source.Entry.Findings ?? []).Select(SqlObjects.AsFinding).FirstOrDefault(Concerns) is { } own
+
+        // The catalog keeps a migration's finding for a moment after its copy, which the position reports exactly.
+        var noted = (source.Entry.Findings ?? [])
+            .Where(it => it.Name != HalfMigration.Code || Position is not { IsCopying: false });
+        return noted.Select(SqlObjects.AsFinding).FirstOrDefault(Concerns) is { } own
             ? new SourceDelay($"{Subject} has the finding {own.Name}", SourceOptions.Reword(own, entry.Name)) : null;
 
         bool Concerns(Finding finding) => SqlObjects.NeedsWarning(finding) && (finding.Table ?? table) == table

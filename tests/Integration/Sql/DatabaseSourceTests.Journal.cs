@@ -52,6 +52,22 @@ public sealed partial class DatabaseSourceTests
     }
 
     [Fact]
+    public async Task AMigrationsWarningHasEndedAfterFlush()
+    {
+        // The table is so large that the catalog gets the migration's finding during each copy.
+        await _postgres.RunAsync(
+            "CREATE TABLE large (id int PRIMARY KEY); INSERT INTO large SELECT generate_series(1, 100000)");
+        await _sql.RunAsync($"CREATE SOURCE {_name} FROM '{Url}' FOR TABLES (large); FLUSH");
+        foreach (var column in new[] { "a", "b", "c" })
+        {
+            await ChangeAsync($"ALTER TABLE large ADD {column} int DEFAULT random() * 1000");
+            await CompareAsync($"SELECT {column} FROM large WHERE id = 99999");
+            Assert.Equal("", _sql.Notices);
+        }
+        await _sql.RunAsync($"DROP SOURCE {_name}");
+    }
+
+    [Fact]
     public async Task ASourceIsAlteredAndItsStopsNameTheirStatements()
     {
         await _sql.RunAsync(
