@@ -87,9 +87,11 @@ internal sealed class HostedConnector(
         }
     }
 
-    public ConnectorStatus Status => _connector?.Status ?? new ConnectorStatus(
-        _configError is null ? ConnectorState.Stopped : ConnectorState.Failed,
-        _configError ?? "", 0, 0, "", null);
+    /// <summary>A task can refuse the properties after the connector has accepted them, so that error comes first.
+    /// </summary>
+    public ConnectorStatus Status => _configError is { } error
+        ? new ConnectorStatus(ConnectorState.Failed, error, 0, 0, "", null)
+        : _connector?.Status ?? new ConnectorStatus(ConnectorState.Stopped, "", 0, 0, "", null);
 
     public static HostedConnector Of(
         string name, StoredConnector stored, ConnectorHost host, ConfigProviders providers) =>

@@ -54,10 +54,10 @@ public sealed partial class DatabaseSourceTests
     [Fact]
     public async Task AMigrationsWarningHasEndedAfterFlush()
     {
-        // The table is so large that the catalog gets the migration's finding during each copy.
+        // The catalog gets the finding during each copy of so many rows. Without topics, FLUSH ends with the copy.
         await _postgres.RunAsync(
             "CREATE TABLE large (id int PRIMARY KEY); INSERT INTO large SELECT generate_series(1, 100000)");
-        await _sql.RunAsync($"CREATE SOURCE {_name} FROM '{Url}' FOR TABLES (large); FLUSH");
+        await _sql.RunAsync($"CREATE SOURCE {_name} FROM '{Url}' FOR TABLES (large) WITH (no_topics); FLUSH");
         foreach (var column in new[] { "a", "b", "c" })
         {
             await ChangeAsync($"ALTER TABLE large ADD {column} int DEFAULT random() * 1000");
