@@ -119,7 +119,10 @@ public sealed class RecoveryTests
         using var load = new NumberedLoad(broker.Bootstrap, "t", 2);
         await load.Advance();
         await load.Stop();
-        await Task.WhenAll(cluster.Nodes.Select(node => node.Terminate()));
+
+        // A shutdown writes metadata. If only the absent broker had that, its return would be a conflict.
+        await absent.Kill();
+        await Task.WhenAll(controllers.Append(broker).Select(node => node.Terminate()));
         controllers.ForEach(node => node.Wipe());
 
         var started = Task.WhenAll(controllers.Append(broker).Select(node => node.Start()));
