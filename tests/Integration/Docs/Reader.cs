@@ -68,7 +68,13 @@ internal sealed partial class Reader : IAsyncDisposable
         _shell.Input.WriteLineAsync($"cat > {file} <<'{Done}'\n{text}\n{Done}");
 
     private string Here(string text) =>
-        _replacements.Aggregate(text, (result, replacement) => result.Replace(replacement.Key, replacement.Value));
+        _replacements.Aggregate(text, (result, replacement) => Replace(result, replacement.Key, replacement.Value));
+
+    /// <summary>A port matches only as a whole number, because an earlier replacement, such as 15432, can contain it.
+    /// </summary>
+    private static string Replace(string text, string written, string meant) => written.All(char.IsAsciiDigit)
+        ? Regex.Replace(text, $@"(?<!\d){written}(?!\d)", meant)
+        : text.Replace(written, meant);
 
     /// <summary>Types each line behind "$ "; what stands up to the next must come, and nothing else.</summary>
     private async Task Converse(string text)
