@@ -1,4 +1,5 @@
 using Millrace.Integration.Connect;
+using Millrace.Integration.Sinks.Stores;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Docs;
@@ -80,6 +81,14 @@ public sealed partial class PageTests
             redis-server --bind 127.0.0.1 --port 6379 --save '' > redis.log &
             until redis-cli -p 6379 PING > /dev/null 2>&1; do kill -0 $!; done
             """);
+
+    [Fact]
+    public async Task StartWarehouse()
+    {
+        await using var clickHouse = await StoreTarget.StartAsync(new ClickHouseTarget());
+        await FollowWithPostgres("start/warehouse",
+            replacements: new() { ["8123"] = $"{clickHouse.Port}" }, before: LocalServers, server: "");
+    }
 
     [Fact]
     public Task StartFromListenNotify() => FollowWithPostgres("start/from-listen-notify");
