@@ -60,6 +60,9 @@ internal sealed partial class AppJudge(AppPair pair, AppDatabase source, AppData
             drawn.AddRange(statements.Prepend(statements[0]).Select(statement => (table, statement)));
         }
         await source.Owner.CloseAsync();
+
+        // MyISAM keeps the rows that a statement has changed before it is refused, and the target rolls them back.
+        await source.MakeTransactionalAsync();
         if (pair.IsOneDialect)
         {
             foreach (var sql in ownStatements)

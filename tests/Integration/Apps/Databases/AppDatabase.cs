@@ -47,6 +47,9 @@ internal abstract partial class AppDatabase(string product, int port, string nam
 
     public abstract Task EmptyAsync(IEnumerable<AppTable> tables);
 
+    /// <summary>Gives every table an engine with transactions, as a pipeline does in its target.</summary>
+    public virtual Task MakeTransactionalAsync() => Task.CompletedTask;
+
     /// <summary>The statements of the product's dump program, without this side's name and Millrace's objects.
     /// </summary>
     public abstract Task<List<string>> DumpAsync();

@@ -100,6 +100,16 @@ internal sealed partial class MySqlAppDatabase(PrivateMySql server, string name)
     public override Task EmptyAsync(IEnumerable<AppTable> tables) =>
         Admin.QueryAsync(string.Join("; ", tables.Select(table => $"DELETE FROM {table.Sql}")));
 
+    public override async Task MakeTransactionalAsync()
+    {
+        var tables = await Admin.QueryAsync("""
+            SELECT table_name FROM information_schema.tables JOIN information_schema.engines USING (engine)
+            WHERE table_schema = DATABASE() AND transactions = 'NO'
+            """);
+        foreach (var table in tables)
+            await Admin.QueryAsync($"ALTER TABLE {Quote($"{table[0]}")} ENGINE = InnoDB");
+    }
+
     /// <summary>The order of a table's indexes has no meaning, so they are sorted after its other lines.</summary>
     public override async Task<List<string>> DumpAsync()
     {
