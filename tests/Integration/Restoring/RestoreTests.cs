@@ -21,7 +21,7 @@ public sealed class RestoreTests : IDisposable
         Assert.Contains("has no backup", await _bucket.RestoreAsync("new", code: 2));
         await using var old = await _bucket.StartAsync("old", "log.retention.ms=-1");
         var cli = new CommandLine(old.Bootstrap);
-        await cli.Run($"topic create debits credits plain {Tiered}");
+        await cli.Run($"topic create debits credits plain gate {Tiered}");
         await _bucket.BackedUpAsync(() => old.Errors, DateTimeOffset.MinValue);
         await cli.Run("topic create local");
         await cli.Feed("lost\n", "produce local");
@@ -32,6 +32,10 @@ public sealed class RestoreTests : IDisposable
         halved.BeginTransaction();
         await halved.SendAsync("half", "debits");
         await whole.CommitAsync("second", "debits", "credits");
+        using var gate = Transactional(old.Bootstrap, "gate");
+        gate.BeginTransaction();
+        await gate.SendAsync("open", "gate");
+        await cli.Feed("delays the point\n", "produce gate");
         using (var billing = Consumer(old.Bootstrap, "billing"))
             billing.Commit([new("credits", 0, 2), new("local", 0, 1)]);
         await cli.Feed("before\n", "produce plain");
@@ -40,13 +44,17 @@ public sealed class RestoreTests : IDisposable
         await old.StartAgain();
         await UploadedAsync(old.Bootstrap, "plain", 1);
         await cli.Feed("after\n", "produce plain");
-        await UploadedAsync(old.Bootstrap, "plain", 2); // so the point is taken, and waits for the open transaction
+        await UploadedAsync(old.Bootstrap, "plain", 2); // so the point is taken, and waits for the open transactions
 
         // An open transaction keeps the second half out of the store, while the first is there with its commit marker.
         whole.BeginTransaction();
         await whole.SendAsync("open", "credits");
         await halved.SendAsync("half", "credits");
         halved.CommitTransaction(Librdkafka.Timeout);
+
+        // A commit's records can be uploaded before its marker is flushed. The gate keeps uploads going until then.
+        await UploadedAsync(old.Bootstrap, "debits", 6);
+        gate.CommitTransaction(Librdkafka.Timeout);
         await _bucket.BackedUpAsync(() => old.Errors, restarted);
         var formerProducer = await ProducerIdAsync(cli);
         await old.Process.Freeze();
