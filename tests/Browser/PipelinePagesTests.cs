@@ -229,6 +229,7 @@ public sealed class PipelinePagesTests(Chromium chromium)
         await postgres.SqlAsync("shop", "INSERT INTO orders (total) VALUES (5)");
         await page.ButtonAsync("The writers have stopped");
         await Expect(page.Locator(".report")).ToContainTextAsync("It is safe to switch");
+        await Expect(page.GetByText("Rows were counted while the application could still write")).ToBeVisibleAsync();
         Assert.Equal(6, await postgres.ScalarAsync<int>("copy", "INSERT INTO orders (total) VALUES (1) RETURNING id"));
         await page.ReloadAsync();
         await Expect(page.GetByText("Start the application on")).ToBeVisibleAsync();

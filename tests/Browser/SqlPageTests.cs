@@ -42,6 +42,27 @@ public sealed class SqlPageTests(Chromium chromium)
         await CheckEditorAsync(page);
     }
 
+    [Fact]
+    public async Task RunWaitsUntilTheEditorHasTheStatementOfALink()
+    {
+        await using var server = await MillraceServer.Start();
+        using var http = SecuredHttp.Client($"http://{server.Http}");
+        await http.Send("POST /sql", "CREATE STREAM sales (cents int); INSERT INTO sales VALUES (250)");
+        var page = await chromium.OpenAsync($"http://{server.Http}/ui");
+        var editorRequest = new TaskCompletionSource<IRoute>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await page.RouteAsync("**/sql-editor.js", route => editorRequest.TrySetResult(route));
+
+        await page.GotoAsync($"http://{server.Http}/ui/sql?open=sales");
+        await Expect(page.GetByRole(AriaRole.Row, new() { Name = "sales" })).ToBeVisibleAsync();
+        await Expect(page.Locator("#sql-run")).ToBeDisabledAsync();
+        await Expect(page.Locator("#sql-follow")).ToBeDisabledAsync();
+
+        using var deadline = ChildProcess.Deadline();
+        await (await editorRequest.Task.WaitAsync(deadline.Token)).ContinueAsync();
+        await page.ButtonAsync("Run");
+        await Expect(page.GetByLabel("Result").Locator("td")).ToHaveTextAsync("250");
+    }
+
     private static async Task CheckEditorAsync(IPage page)
     {
         var (line, offers) = (page.Locator(".view-line"), page.Locator(".suggest-widget.visible .label-name"));

@@ -9,6 +9,9 @@ namespace Millrace.Integration.Docs;
 /// <summary>What can go wrong around the README's first steps, which <see cref="PageTests.Readme"/> follows.</summary>
 public sealed class PlaygroundTests : IDisposable
 {
+    /// <summary>Without an estimate, the console's list of tables shows "?" for their rows.</summary>
+    private const string HasRowEstimate = "SELECT reltuples >= 0 FROM pg_class WHERE relname = $$orders$$";
+
     private readonly DirectoryInfo _state = Directory.CreateTempSubdirectory("millrace-");
     private readonly int _kafka = FreePort.Next(), _http = FreePort.Next();
     private readonly int _sql = FreePort.Next(), _postgres = FreePort.Next();
@@ -31,6 +34,7 @@ public sealed class PlaygroundTests : IDisposable
         }
 
         var directory = (await Expect(Start, 0, "log +(.*)/millrace.log")).Groups[1].Value;
+        Assert.Equal("t", await Query(HasRowEstimate));
         await Expect(Start, 0, "running already");
         await Expect("playground app copy", 1, "cannot use copy");
         await Expect("playground app stop", 0, "is stopped");

@@ -41,6 +41,7 @@ public sealed class ManifestTests : IAsyncLifetime
         var refused = await RunAsync(2, "apply", file.Replace("sum(total)", "sum(totl)").Replace("ms: 9", "ms: x"));
         Assert.Contains("shop.yaml:16:20: materialized view spent: column \"totl\"", refused);
         Assert.Contains("topic clicks:", refused);
+        Assert.Contains("Fix: correct the key where", await RunAsync(2, "plan", file.Replace("id < 2", "di < 2")));
         Assert.Equal("{}", (await _server.RunAsync(0, "export")).Trim());
 
         await InterruptAsync(file);
