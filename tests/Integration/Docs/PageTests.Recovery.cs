@@ -5,6 +5,17 @@ namespace Millrace.Integration.Docs;
 
 public sealed partial class PageTests
 {
+    /// <summary>The nodes are children of the reader's shell, and end with it.</summary>
+    [Fact]
+    public async Task OperateCluster()
+    {
+        SystemPrograms.Require("etcd");
+        string[] ports = ["29091", "29092", "29093", "29191", "29192", "29193", "28081", "28082", "28083"];
+        await using var reader = new Reader(ports.ToDictionary(port => port, _ => $"{FreePort.Next()}"));
+        await reader.Run($"ln -s {MillraceServer.Program} millrace && export PATH=$PWD:$PATH");
+        await reader.Follow("operate/cluster");
+    }
+
     [Fact]
     public async Task OperateRecovery()
     {

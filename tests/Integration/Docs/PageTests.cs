@@ -83,12 +83,13 @@ public sealed partial class PageTests
             """);
 
     [Fact]
-    public async Task StartWarehouse()
-    {
-        await using var clickHouse = await StoreTarget.StartAsync(new ClickHouseTarget());
-        await FollowWithPostgres("start/warehouse",
-            replacements: new() { ["8123"] = $"{clickHouse.Port}" }, before: LocalServers, server: "");
-    }
+    public Task StartWarehouse() => FollowWithClickHouse("start/warehouse");
+
+    [Fact]
+    public Task StartAnalytics() => FollowWithClickHouse("start/analytics");
+
+    [Fact]
+    public Task StartMigrations() => FollowWithPostgres("start/migrations", before: LocalServers, server: "");
 
     [Fact]
     public Task StartFromListenNotify() => FollowWithPostgres("start/from-listen-notify");
@@ -227,6 +228,13 @@ public sealed partial class PageTests
         if (prepare is not null)
             await prepare(postgres);
         await Follow(page, new(replacements ?? []) { ["5432"] = $"{postgres.Port}" }, before, server);
+    }
+
+    private static async Task FollowWithClickHouse(string page)
+    {
+        await using var clickHouse = await StoreTarget.StartAsync(new ClickHouseTarget());
+        await FollowWithPostgres(page,
+            replacements: new() { ["8123"] = $"{clickHouse.Port}" }, before: LocalServers, server: "");
     }
 
     /// <param name="page">Its name.</param>
