@@ -103,8 +103,8 @@ internal static class ProduceCommand
     private static async Task AppendAsync(ClusterRun run, Func<byte[], long, Message<byte[]?, byte[]?>?> parse)
     {
         await run.Cluster.DescribeAsync(run.Cancelled); // fails at once where a producer would wait
-        (Error Error, long Line)? failure = null;
-        var (count, number) = (0L, 0L);
+        (Error Error, long Line, PersistenceStatus Status)? failure = null;
+        var (count, number, sent, lastSentLine) = (0L, 0L, 0L, 0L);
         Error? fatal = null; // It purges the queue, and the reports of those records do not say why.
         using var producer = new ProducerBuilder<byte[]?, byte[]?>(Config(run)).SetLogHandler((_, _) => { })
             .SetErrorHandler((_, error) => fatal ??= error.IsFatal ? error : null).Build();
@@ -122,10 +122,12 @@ internal static class ProduceCommand
                     break;
                 if (parse(line, place) is not { } message)
                     continue;
+                sent++;
+                lastSentLine = place;
                 Produce(producer, target, message, report =>
                 {
                     if (report.Error.IsError)
-                        failure ??= (fatal ?? report.Error, place);
+                        failure ??= (fatal ?? report.Error, place, report.Status);
                     else
                         count++;
                 });
@@ -143,9 +145,17 @@ internal static class ProduceCommand
                     $"{count} {(count == 1 ? "record" : "records")} appended to {run.Get(Topic)}"));
         }
 
-        if (failure is var (error, bad))
-            throw new KafkaException(new Error(error.Code, $"Line {bad} and those after it were not appended: "
-                + Reason(error, run.Get(Topic))));
+        if (failure is var (error, bad, status))
+        {
+            // A record that has timed out can still be committed, and each partition succeeds or fails on its own.
+            var othersAreAcknowledged = count == sent - 1;
+            var isCertain = status == PersistenceStatus.NotPersisted && bad == lastSentLine && othersAreAcknowledged;
+            var reason = Reason(error, run.Get(Topic));
+            throw new KafkaException(new Error(error.Code, isCertain
+                ? $"Line {bad} and those after it were not appended: {reason}"
+                : $"Line {bad} failed: {reason.TrimEnd('.')}. Records acknowledged: {count} of {sent} sent. The rest "
+                    + "may have been appended or not, so read the topic before you send any line again."));
+        }
 
         void Flush()
         {
@@ -220,7 +230,11 @@ internal static class ProduceCommand
             }
             catch (ProduceException<byte[]?, byte[]?> refused)
             {
-                onDelivery(new DeliveryReport<byte[]?, byte[]?> { Error = refused.Error });
+                onDelivery(new DeliveryReport<byte[]?, byte[]?>
+                {
+                    Error = refused.Error,
+                    Status = PersistenceStatus.NotPersisted,
+                });
                 return;
             }
         }
