@@ -106,9 +106,10 @@ public sealed class ColumnRuleTests(Servers servers)
         await using var connector = await database.StartAsync();
         Assert.Empty(connector.Status.Findings);
 
-        await database.SqlAsync("ALTER TABLE people RENAME card TO pan");
+        // A rename would also expose the column, and that finding stays until it is accepted.
+        await database.SqlAsync("ALTER TABLE people DROP card");
         await connector.LoggedAsync("'public.people.card' in column.exclude.list matches no column");
-        await database.SqlAsync("ALTER TABLE people RENAME pan TO card");
+        await database.SqlAsync("ALTER TABLE people ADD card text");
         await connector.UntilAsync(() => connector.Status.Findings.Count == 0);
 
         await database.SqlAsync("ALTER TABLE staff RENAME ssn TO tax_id; INSERT INTO staff VALUES (1)");
