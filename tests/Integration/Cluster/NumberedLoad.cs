@@ -65,10 +65,12 @@ internal sealed class NumberedLoad : IDisposable
             await _writers;
     }
 
-    public Task Stop()
+    /// <summary>Also closes the producer, whose requests for metadata would create a topic that is missing.</summary>
+    public async Task Stop()
     {
         _isStopping = true;
-        return _writers;
+        await _writers;
+        _producer.Dispose();
     }
 
     public void AssertAllAreIn(string bootstrap) => Assert.Equal(
