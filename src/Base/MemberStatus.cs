@@ -5,7 +5,7 @@ namespace Millrace.Base;
 /// <summary>A voter's etcd member. Requests and responses carry it among the entries of <see cref="NodeProblem"/>.
 /// </summary>
 /// <param name="Voter">The id of the member's node.</param>
-/// <param name="Version">etcd's version; null until the member has served once since the node started.</param>
+/// <param name="Version">etcd's version; null until the node's present member has served once.</param>
 public sealed record MemberStatus(int? Voter, string? Version)
 {
     public string ToJson() => JsonSerializer.Serialize(this);
@@ -21,6 +21,14 @@ public sealed record MemberStatus(int? Voter, string? Version)
         if (version is not null)
             notice = $"This voter's etcd member serves, with version {version.As("version")}.";
         notice.Member = new MemberStatus(null, version);
+        log.Info(notice);
+    }
+
+    /// <summary>Withdraws the last report, for a node that is not a voter.</summary>
+    public static void ReportNone(Action<Notice> log)
+    {
+        Notice notice = $"This node needs no etcd member, because it is not a voter.";
+        notice.WithdrawsMember = true;
         log.Info(notice);
     }
 

@@ -46,6 +46,9 @@ public sealed class Notice
     /// <summary>The state of the node's etcd member that this message reports, if any.</summary>
     public MemberStatus? Member { get; internal set; }
 
+    /// <summary>Whether this message reports that the node has no etcd member.</summary>
+    public bool WithdrawsMember { get; internal set; }
+
     public string Text => _text.ToString();
 
     /// <summary>The text without its values. The rate limit counts messages by it.</summary>

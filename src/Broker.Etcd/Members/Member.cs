@@ -12,7 +12,8 @@ namespace Millrace.Broker.Etcd.Members;
 /// it dies.
 /// <para>1. Its data is discarded only when etcd or the store says that it is removed, never by a node's own list.
 /// </para>
-/// <para>2. A member that has lost acknowledged entries never runs again, because it may have lost votes too.</para>
+/// <para>2. A member that is found to have lost acknowledged entries never runs again, because it may have lost votes
+/// too. Only the leader that got the acknowledgements can find that. Under a later one, the member catches up.</para>
 /// </summary>
 internal sealed class Member : IDisposable
 {

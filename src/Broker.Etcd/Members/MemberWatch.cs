@@ -44,13 +44,15 @@ internal sealed class MemberWatch(EtcdEndpoint member, Func<bool> isExpected, Ac
 
     public async Task RunAsync(CancellationToken stop)
     {
-        MemberStatus.Report(log, version: null);
+        var wasExpected = false;
         while (true)
         {
-            if (isExpected())
-                await CheckAsync(stop);
-            else
+            var isExpectedNow = isExpected();
+            if (!wasExpected || !isExpectedNow)
                 Reset();
+            if (isExpectedNow)
+                await CheckAsync(stop);
+            wasExpected = isExpectedNow;
             await Task.Delay(_whyDown is null ? IntervalWhileServing : IntervalWhileDown, stop);
         }
     }
@@ -67,12 +69,17 @@ internal sealed class MemberWatch(EtcdEndpoint member, Func<bool> isExpected, Ac
         }
     }
 
-    /// <summary>The member is gone, and the next one starts without data.</summary>
+    /// <summary>No member runs. If the node is to have one, it counts as starting until it serves.</summary>
     public void Reset()
     {
+        var isStarting = isExpected();
         lock (_lock)
         {
             _exits++;
+            if (isStarting)
+                MemberStatus.Report(log, version: null);
+            else
+                MemberStatus.ReportNone(log);
             Resolve();
             _whyDown = Starting;
         }
@@ -115,6 +122,8 @@ internal sealed class MemberWatch(EtcdEndpoint member, Func<bool> isExpected, Ac
         if (_probation?.Elapsed < Probation)
             return;
         Resolve();
+        if (_whyDown is not null)
+            MemberStatus.Report(log, _version ?? "unknown");
         _whyDown = null;
     }
 
@@ -122,8 +131,6 @@ internal sealed class MemberWatch(EtcdEndpoint member, Func<bool> isExpected, Ac
     {
         if (_isReported)
             log.Resolve(Kind);
-        if (_whyDown is not null)
-            MemberStatus.Report(log, _version ?? "unknown");
         _isReported = false;
         _probation = null;
         _silence.Reset();

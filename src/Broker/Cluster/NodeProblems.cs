@@ -29,7 +29,7 @@ internal sealed class NodeProblems
     /// <summary>Returns a log that records problems here, and passes on everything but their repetitions.</summary>
     public Action<Notice> Watch(Action<Notice> log) => notice =>
     {
-        if (notice is { Problem: null, Resolved: null, Member: null } || Apply(notice))
+        if (notice is { Problem: null, Resolved: null, Member: null, WithdrawsMember: false } || Apply(notice))
             log(notice);
     };
 
@@ -62,11 +62,11 @@ internal sealed class NodeProblems
                     return false;
                 _problems[key] = problem;
             }
-            else if (notice.Member is { } member)
+            else if (notice.Member is not null || notice.WithdrawsMember)
             {
-                if (Member == member)
+                if (Member == notice.Member)
                     return false;
-                Member = member;
+                Member = notice.Member;
             }
             else if (!_problems.Remove(notice.Resolved!.Value))
             {

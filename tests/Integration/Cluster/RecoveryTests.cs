@@ -10,7 +10,6 @@ namespace Millrace.Integration.Cluster;
 public sealed class RecoveryTests
 {
     private const StringComparison Ordinal = StringComparison.Ordinal;
-    private const string EtcdData = "__cluster_metadata-0/etcd/data";
 
     [Fact]
     public async Task ALostMajorityIsRebuiltFromTheSurvivor()
@@ -168,31 +167,6 @@ public sealed class RecoveryTests
         {
             File.Delete(key);
         }
-    }
-
-    /// <summary>A snapshot of a disk keeps the member's folder itself, so only etcd notices it.</summary>
-    [Theory(Explicit = true)]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task ARestoredEtcdMemberIsReplaced(bool isDiskSnapshot)
-    {
-        await using var cluster = await MillraceCluster.Start();
-        var restored = cluster[3];
-        await restored.Terminate();
-        using var backup = await DataBackup.Of(restored.Data);
-        await restored.Start();
-        await Run(cluster, 0, "cluster", "status", "--wait", "100");
-        await Run(cluster, 0, "topic", "create", "later");
-        await restored.Terminate();
-        await (isDiskSnapshot ? backup.RestoreTo(restored.Data, EtcdData) : backup.RestoreTo(restored.Data));
-
-        await restored.Start();
-
-        await Poll.Until(() => restored.Process.Errors.Contains("as a new etcd member", Ordinal), () => cluster.Errors);
-        Assert.True(Directory.Exists(Path.Combine(restored.Data, $"{EtcdData}-replaced")));
-        await Run(cluster, 0, "cluster", "status", "--wait", "100");
-        await cluster[1].Kill();
-        await Run(cluster, 0, "topic", "create", "with-its-vote", "-r", "2");
     }
 
     [Fact(Explicit = true)]

@@ -19,6 +19,7 @@ public sealed class VoterChangeTests
         var added = AddController(cluster, 4);
         await added.Start();
         await Run(added, 0, "topic", "create", "t", "-p", "2", "-r", "3");
+        Assert.DoesNotContain("etcd member serves", added.Process.Errors, Ordinal);
         using var load = new NumberedLoad(cluster.Bootstrap, "t", 2);
         var file = Path.Combine(Path.GetDirectoryName(added.Data)!, "server.properties");
 
@@ -40,6 +41,7 @@ public sealed class VoterChangeTests
         await Poll.Until(
             () => !Directory.Exists($"{former.Data}/__cluster_metadata-0/etcd/data"), () => cluster.Errors);
         await load.Stop();
+        await Run(added, 0, "cluster", "status", "--wait", "100");
         load.AssertAllAreIn(cluster.Bootstrap);
         await cluster.Nodes.First(node => node != former).Kill();
         await Until(cluster, added, "leader", "cluster", "voter", "list");
