@@ -22,8 +22,8 @@ internal sealed class ReplicateCommand(bool isStream)
     private readonly Option<string?> _name = Text(
         "--name", "NAME", "The name of the pipeline and the prefix of its topics; by default the source database's.");
 
-    private readonly Option<bool> _dryRun =
-        Flag("--dry-run", "Print the checks, the target's DDL and the connectors' properties, and change nothing.");
+    private readonly Option<bool> _dryRun = Flag("--dry-run",
+        "Print the checks, a relational target's DDL and the connectors' properties, and change nothing.");
 
     private readonly Option<bool> _keepRunning = Flag("--keep-running",
         "With --data: keep capturing changes after the target has failed. That is the default on a terminal.");
