@@ -35,6 +35,7 @@ internal sealed class JournalConnector(
         JournalProperties.EventsOf(config.Given) is null ? null : new TopicNaming(config).Migrations;
 
     private readonly PackedReport _packed = new();
+    private readonly KeptTopicsReport _keptTopics = new();
     private volatile bool _areTopicsPaused;
     private long _activeAtMs;
 
@@ -46,6 +47,7 @@ internal sealed class JournalConnector(
             var target = _topics?.Target as TopicsTarget;
             var moved = target?.Moved;
             var reached = target?.Reached; // Read first, so that a copy that is due there is in the report.
+            NoteKeptTopics(); // A verification that has waited for a rename reads the topic that the report names.
             var topics = _topics is null ? null
                 : _topics.Progress.Summary with { Tables = [], History = [], Position = reached };
             var report = new CaptureReport(status.State == ConnectorState.Streaming, _activeAtMs, topics)
@@ -139,20 +141,10 @@ internal sealed class JournalConnector(
         }
     }
 
-    /// <summary>Only the topics' target knows them, and its report takes them to the status of each pipeline.</summary>
     private void NoteKeptTopics()
     {
-        if (_migrationsTopic is null || _topics is not { Target: TopicsTarget { Durable: not null } target } run)
-            return;
-        var named = run.Progress.Report.Tables.ToDictionary(it => it.Name, it => it.Topic ?? it.Name);
-        var kept = new Dictionary<string, string>();
-        foreach (var routed in target.LagsBehind([.. named.Select(it => new TopicLag(it.Value, 0) { Table = it.Key })]))
-        {
-            if (routed.Table is { } table && named.GetValueOrDefault(table, routed.Topic) != routed.Topic)
-                kept[table] = routed.Topic;
-        }
-        if (!kept.ToHashSet().SetEquals(run.Progress.Summary.KeptTopics ?? new Dictionary<string, string>()))
-            run.Progress.Update(report => report with { KeptTopics = kept.Count == 0 ? null : kept });
+        if (_topics is { Target: TopicsTarget { Durable: not null } target } run)
+            _keptTopics.Refresh(run.Progress, target);
     }
 
     private async Task KeepTrimmedAsync(CancellationToken cancellation)

@@ -67,6 +67,9 @@ internal sealed class TopicsTarget : ITarget
 
     public bool AwaitsCopy => _rows?.AwaitsCopy == true;
 
+    /// <summary>By the tables' full names; null without <see cref="RowTopics"/>. Thread-safe.</summary>
+    public IReadOnlyDictionary<string, TopicRoute>? Routes => _rows?.Routes.ByTable;
+
     public JournalPosition? Durable => _output.Durable?.Position;
 
     /// <summary>The topics have every change before it. It passes the marks that are not stored. Thread-safe.</summary>

@@ -32,6 +32,32 @@ public sealed class RowTopicTests(StreamedHistories histories) : IClassFixture<S
         await histories.Server.RunAsync(0, "pipeline", "verify", $"as_{format}");
     }
 
+    /// <summary>The commits in another table keep the verification's wait for the stream short.</summary>
+    [Fact]
+    public async Task VerifyReadsTheKeptTopicRightAfterARename()
+    {
+        PrivatePostgres.Require();
+        var shop = await histories.NewDatabaseAsync("renamed");
+        await shop.RunAsync(
+            "CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (0)",
+            "CREATE TABLE busy (id int PRIMARY KEY, n int)", "INSERT INTO busy VALUES (1, 0)");
+        await histories.Server.RunAsync(0, "stream", shop.Url, "--name", "renamed");
+
+        for (var round = 1; round <= 5; round++)
+        {
+            await shop.RunAsync($"""
+                ALTER TABLE t RENAME TO former_{round};
+                CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES ({round})
+                """);
+
+            var verifying = histories.Server.RunAsync(0, "pipeline", "verify", "renamed");
+            while (!verifying.IsCompleted)
+                await shop.RunAsync("UPDATE busy SET n = n + 1");
+            Assert.Contains(
+                $"public.former_{round}: 1 rows of the source, 0 differ", await verifying, StringComparison.Ordinal);
+        }
+    }
+
     [Fact]
     public async Task SystemTextJsonReadsExactValuesAndADeleteHasOnlyItsKey()
     {
