@@ -19,9 +19,10 @@ internal sealed class KeptTopicsReport
     {
         lock (_lock)
         {
+            if (target.Routes is not { } routes)
+                return; // Reading the report sorts its tables, which a capture without routes does not need.
             var report = progress.Report;
-            if (target.Routes is not { } routes
-                || (ReferenceEquals(report, _seenReport) && ReferenceEquals(routes, _seenRoutes)))
+            if (ReferenceEquals(report, _seenReport) && ReferenceEquals(routes, _seenRoutes))
                 return;
             (_seenReport, _seenRoutes) = (report, routes);
             var kept = report.Tables
