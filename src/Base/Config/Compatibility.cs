@@ -1,88 +1,78 @@
 namespace Millrace.Base.Config;
 
 /// <summary>
-/// The defaults that differ between releases, which the setting <c>compatibility</c> selects. No entry may reopen a
-/// security hole or a wrong result. Code reads these members, and never compares a release's number.
+/// One column of the table of defaults, which the setting <c>compatibility</c> selects. Each row is a member, in the
+/// file of the release that changed it. Code reads these members, and never compares a release's number.
+/// No row may reopen a security hole or a wrong result, and none makes it a default to alter a source or delete data.
 /// </summary>
-public sealed record Compatibility(string Name)
+public sealed partial record Compatibility
 {
-    public const string Setting = "compatibility", Variable = "MILLRACE_COMPATIBILITY";
+    /// <summary>Names the server's setting, and the property in which a connector keeps its own column.</summary>
+    public const string Setting = "compatibility";
+
+    public const string Variable = "MILLRACE_COMPATIBILITY";
 
     /// <summary>The header in which a server's responses about pipelines give its setting to commands.</summary>
     public const string Header = "Millrace-Compatibility";
 
-    public static Compatibility Current { get; } = new("current");
+    private static readonly Dictionary<string, string> SettingsOf03 = new()
+    {
+        ["remote.log.deleted.retention.ms"] = "0",
+        ["remote.log.shutdown.timeout.ms"] = "5000",
+    };
 
-    public static IReadOnlyList<Compatibility> All { get; } =
-    [
-        Current,
-        new("0.3")
-        {
-            InfersSmallestViewKey = false,
-            KeepsSourceSchemas = false,
-            CopyDeletesExtraRows = false,
-            StopsAtDroppedPartition = false,
-            CutoverRequiresEqualObjects = false,
-            CopiesViewsAndRoutines = false,
-            StatusFailsWhileRetrying = false,
-            StatusNamesCopiesAndStops = false,
-            DeletionReturnsWarnings = false,
-            AppliesPostgresVariables = false,
-            RefusesStartWithoutStore = false,
-            ShutdownRequiresRestorePoint = false,
-            RepairsRestoredSinks = false,
-            SettingDefaults = new Dictionary<string, string>
-            {
-                ["remote.log.deleted.retention.ms"] = "0",
-                ["remote.log.shutdown.timeout.ms"] = "5000",
-            },
-        },
-    ];
+    private static readonly Dictionary<string, string> NoSettings = [];
 
-    /// <summary>Whether a new view's key leaves out the columns that its other columns determine.</summary>
-    public bool InfersSmallestViewKey { get; private init; } = true;
+    private readonly Release _release;
 
-    /// <summary>Whether a SQL source's tables are in their database's schemas, instead of in public.</summary>
-    public bool KeepsSourceSchemas { get; private init; } = true;
+    private Compatibility(string name, Release release) => (Name, _release) = (name, release);
 
-    /// <summary>Whether a resync deletes the rows that only the target has.</summary>
-    public bool CopyDeletesExtraRows { get; private init; } = true;
+    private enum Release
+    {
+        V03,
+        V05,
+        V06,
+        V07,
+    }
 
-    /// <summary>Whether a target that is not relational stops at a dropped partition, or keeps its rows.</summary>
-    public bool StopsAtDroppedPartition { get; private init; } = true;
+    /// <summary>The columns, from the oldest to the newest.</summary>
+    public static IReadOnlyList<Compatibility> Columns { get; } =
+        [new("0.3", Release.V03), new("0.5", Release.V05), new("0.6", Release.V06), new("0.7", Release.V07)];
 
-    /// <summary>Whether a cutover fails for views, triggers and routines that differ or cannot be read.</summary>
-    public bool CutoverRequiresEqualObjects { get; private init; } = true;
+    /// <summary>What applies without the setting. It means 0.6 for ever, because old scripts create objects too.
+    /// </summary>
+    public static Compatibility Current { get; } = new("current", Release.V06);
 
-    /// <summary>Whether a relational target gets the views, triggers and routines that no table needs.</summary>
-    public bool CopiesViewsAndRoutines { get; private init; } = true;
+    public static Compatibility Newest => Columns[^1];
 
-    /// <summary>Whether <c>pipeline status</c> exits with 1 while the pipeline retries or does not run.</summary>
-    public bool StatusFailsWhileRetrying { get; private init; } = true;
+    /// <summary>The values of the setting.</summary>
+    public static IReadOnlyList<Compatibility> All { get; } = [.. Columns, Current];
 
-    /// <summary>Whether a later copy has the state copying, and a directory in which nothing runs stopped.</summary>
-    public bool StatusNamesCopiesAndStops { get; private init; } = true;
+    /// <summary>The values of the setting, for a message.</summary>
+    public static string Choices => $"{string.Join(", ", Columns.Select(it => it.Name))} or {Current.Name}";
 
-    /// <summary>Whether <c>DELETE /pipelines/NAME</c> returns its warnings with 200, instead of 204.</summary>
-    public bool DeletionReturnsWarnings { get; private init; } = true;
+    public string Name { get; }
 
-    /// <summary>Whether commands apply variables such as PGSSLMODE and PGOPTIONS to a whole URL.</summary>
-    public bool AppliesPostgresVariables { get; private init; } = true;
+    /// <summary>The same defaults under their release's number.</summary>
+    public Compatibility Column => Columns.First(it => it._release == _release);
 
-    /// <summary>Whether a node refuses to start without its store's settings, or empty on a used prefix.</summary>
-    public bool RefusesStartWithoutStore { get; private init; } = true;
-
-    /// <summary>Whether a shutdown exits with 1 if it cannot store a complete restore point.</summary>
-    public bool ShutdownRequiresRestorePoint { get; private init; } = true;
-
-    /// <summary>Whether a sink without restore.repair changes its target after a restore, or only compares.</summary>
-    public bool RepairsRestoredSinks { get; private init; } = true;
+    /// <summary>What an object that is created now stores; null if it needs nothing to keep these defaults.</summary>
+    public string? StoredName => _release == Current._release ? null : Name;
 
     /// <summary>The server's settings that have another default than their definition.</summary>
-    public IReadOnlyDictionary<string, string> SettingDefaults { get; private init; } =
-        new Dictionary<string, string>();
+    public IReadOnlyDictionary<string, string> SettingDefaults => IsAtLeast(Release.V05) ? NoSettings : SettingsOf03;
 
     /// <summary>Null if the setting has no such value.</summary>
     public static Compatibility? Find(string name) =>
         All.FirstOrDefault(it => it.Name.Equals(name.Trim(), StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>
+    /// The defaults of an object on a server with this setting. An object that has stored none follows the server, as
+    /// in release 0.6.0, but never to defaults that are newer than those with which it can have been created.
+    /// </summary>
+    /// <param name="stored">The object's <see cref="StoredName"/>.</param>
+    public Compatibility OfObject(string? stored) =>
+        Find(stored ?? "") ?? (_release > Current._release ? Current : this);
+
+    private bool IsAtLeast(Release release) => _release >= release;
 }

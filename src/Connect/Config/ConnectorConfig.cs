@@ -30,6 +30,10 @@ public sealed class ConnectorConfig : SettingValues
     /// <summary>What the server or worker that runs the connector allows it and provides for it.</summary>
     public ConnectorContext Context { get; private set; } = ConnectorContext.OfCommand;
 
+    /// <summary>The defaults with which the connector's pipeline was created.</summary>
+    public Compatibility Compatibility =>
+        Context.Compatibility.OfObject(Given.GetValueOrDefault(Compatibility.Setting));
+
     /// <summary>The login to the server's own cluster; null if that needs none.</summary>
     internal (string BootstrapServers, IReadOnlyDictionary<string, string> Properties)? Login { get; init; }
 

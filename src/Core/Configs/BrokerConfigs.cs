@@ -41,8 +41,9 @@ internal static class BrokerConfigs
         "The log format: text, or json (one object per line, with the message's values as fields).",
         Among("text", "json"));
     public static readonly StringSetting CompatibleRelease = new(Own, Compatibility.Setting, Compatibility.Current.Name,
-        "0.3 selects the defaults of release 0.3.0, for the scripts that rely on them. Commands read the variable "
-        + $"{Compatibility.Variable} too.", Among([.. Compatibility.All.Select(release => release.Name)]));
+        "Selects the defaults of a release. current means 0.6 in every release, and 0.7 has the best defaults. An "
+        + $"object keeps those with which it was created. Commands read the variable {Compatibility.Variable} too.",
+        Among([.. Compatibility.All.Select(release => release.Name)]));
     public static readonly StringSetting AdvertisedListeners = new(Own, "advertised.listeners", "",
         "The address that the clients of each listener are sent to: HOST:PORT, or a list of NAME://HOST:PORT. Empty "
         + "means the address that each client connected to.");

@@ -46,7 +46,7 @@ internal static class EnvironmentSettings
         Environment.GetEnvironmentVariable(Compatibility.Variable) is not { Length: > 0 } name
         ? configured ?? Compatibility.Current
         : Compatibility.Find(name) ?? throw new UsageException(
-            $"{Compatibility.Variable}={name}: must be {string.Join(" or ", Compatibility.All.Select(it => it.Name))}");
+            $"{Compatibility.Variable}={name}: must be {Compatibility.Choices}");
 
     /// <summary>The problems with security variables that are not applied. No value is shown.</summary>
     public static IEnumerable<string> Refused(IDictionary environment) =>

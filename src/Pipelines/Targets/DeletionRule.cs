@@ -76,7 +76,7 @@ internal sealed record DeletionRule
         SkipsDeletes = SkippedRemovals.AreIn(sink.Given, capture.Given),
         HealsGaps = capture.Given.GetValueOrDefault(SnapshotProperties.GapPolicy.Name)?.Trim()
             .Equals("resync", StringComparison.OrdinalIgnoreCase) == true,
-        Defaults = sink.Context.Compatibility,
+        Defaults = sink.Compatibility,
     };
 
     public Verdict Decide(Removal removal) => Policies.For(removal) ?? removal switch

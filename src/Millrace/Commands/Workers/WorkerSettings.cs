@@ -54,8 +54,7 @@ internal sealed class WorkerSettings
                 "is not supported. For logins, set listener.name.https.sasl.enabled.mechanisms: see "
                 + "docs/security/http.md");
         if (Compatibility is null)
-            report.Add(Compatibility.Setting, this[Compatibility.Setting],
-                $"must be {string.Join(" or ", Compatibility.All.Select(release => release.Name))}");
+            report.Add(Compatibility.Setting, this[Compatibility.Setting], $"must be {Compatibility.Choices}");
         StandalonePortSettings? port = null;
         WorkerDefaults? defaults = null;
         report.Check(() => port = Listener(_values["listeners"], properties));

@@ -1,0 +1,8 @@
+namespace Millrace.Base.Config;
+
+// The defaults that release 0.7.0 changed.
+public sealed partial record Compatibility
+{
+    /// <summary>Whether a server opens its SQL port on loopback without being asked.</summary>
+    public bool OpensSqlPort => IsAtLeast(Release.V07);
+}
