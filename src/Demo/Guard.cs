@@ -7,28 +7,31 @@ namespace Millrace.Demo;
 internal sealed class Guard : IDisposable
 {
     /// <summary>
-    /// The guard's script. Each input line is the full list of process ids, and the end of the input means that the
-    /// demo has exited. It ignores terminal signals, and removes the diagnostics pipes of a killed demo.
+    /// The guard's script. Each input line is "keep" or "remove" for the directory, and the full list of process ids.
+    /// The end of the input means that the demo has exited. It ignores terminal signals, and removes the diagnostics
+    /// pipes of a killed demo.
     /// </summary>
     private const string Script = """
         trap '' INT TERM HUP
-        while read -r line; do pids=$line; done
+        fate=$4; while read -r word line; do fate=$word pids=$line; done
         [ -z "$pids" ] || kill -9 $pids 2>/dev/null
         rm -f "$2"clr-debug-pipe-"$3"-* "$2"dotnet-diagnostic-"$3"-*
-        [ -z "$1" ] || { rm -rf "$1" 2>/dev/null || { sleep 1; rm -rf "$1"; }; }
+        [ "$fate" = keep ] || { rm -rf "$1" 2>/dev/null || { sleep 1; rm -rf "$1"; }; }
         """;
 
     private readonly ChildProcess _process;
     private readonly HashSet<int> _pids = [];
+    private string _fate;
 
     /// <param name="directory">The directory to remove at the end.</param>
     /// <param name="keep">Remove nothing.</param>
     public Guard(string directory, bool keep)
     {
+        _fate = keep ? "keep" : "remove";
         string[] ownSession = ChildProcess.IsOnPath("setsid") ? ["setsid"] : [];
         _process = ChildProcess.Start("guard",
             [.. ownSession, "sh", "-c", Script, "millrace-demo-guard",
-                keep ? "" : directory, Path.GetTempPath(), $"{Environment.ProcessId}"],
+                directory, Path.GetTempPath(), $"{Environment.ProcessId}", _fate],
             Path.Combine(directory, "guard.log"), _ => { });
     }
 
@@ -59,11 +62,20 @@ internal sealed class Guard : IDisposable
         }
     }
 
+    public void StopKeeping()
+    {
+        lock (_pids)
+        {
+            _fate = "remove";
+            Report();
+        }
+    }
+
     public void Dispose()
     {
         _process.End(TimeSpan.FromSeconds(5));
         _process.Dispose();
     }
 
-    private void Report() => _process.WriteLine(string.Join(' ', _pids));
+    private void Report() => _process.WriteLine($"{_fate} {string.Join(' ', _pids)}");
 }

@@ -7,7 +7,8 @@ namespace Millrace.Demo;
 /// 1. A transaction counts when its COMMIT was acknowledged.
 /// 2. If the response to a COMMIT is lost, the writer queries the outcome before it continues.
 /// </summary>
-internal sealed class OrderApplication(IShopDatabase database, int rate)
+/// <param name="lastId">The highest id of an order or a customer that an earlier run has left.</param>
+internal sealed class OrderApplication(IShopDatabase database, int rate, long lastId = 0)
 {
     private const int Writers = 8;
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
@@ -16,7 +17,8 @@ internal sealed class OrderApplication(IShopDatabase database, int rate)
     private static readonly TimeSpan MaxCatchUp = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<string, long> _changes = Shop.Tables.ToDictionary(table => table, _ => 0L);
-    private readonly OrderBook[] _books = [.. Enumerable.Range(0, Writers).Select(it => new OrderBook(it, Writers))];
+    private readonly OrderBook[] _books =
+        [.. Enumerable.Range(0, Writers).Select(it => new OrderBook(it, Writers, lastId))];
     private readonly long[] _lastNumbers = new long[Writers];
     private volatile bool _isStopping;
     private Task _running = Task.CompletedTask;

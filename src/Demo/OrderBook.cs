@@ -4,14 +4,15 @@ namespace Millrace.Demo;
 /// Chooses one writer's next transaction: it places, changes, ships or cancels an order, or updates a customer. Each
 /// writer has its own ids and orders. Not thread-safe.
 /// </summary>
-internal sealed class OrderBook(int writer, int writers)
+/// <param name="lastId">The highest id of an order or a customer that an earlier run has left.</param>
+internal sealed class OrderBook(int writer, int writers, long lastId = 0)
 {
     private const int MaxOpenOrders = 400;
 
     private readonly Random _random = new(writer);
     private readonly List<Order> _open = [];
-    private long _orders;
-    private long _customers;
+    private long _orders = Math.Max(0, lastId - Shop.Orders) / writers;
+    private long _customers = Math.Max(0, lastId - Shop.Customers) / writers;
 
     public ShopTransaction Next() => _random.Next(100) switch
     {

@@ -71,6 +71,8 @@ internal sealed class PrivatePostgres : IShopDatabase
         string programs, string directory, int port, Guard guard, CancellationToken cancelled)
     {
         var home = Path.Combine(directory, "postgres");
+        if (Directory.Exists(home))
+            Directory.Delete(home, recursive: true); // An earlier attempt was interrupted.
         Directory.CreateDirectory(home);
         var secret = Path.Combine(home, "password");
         await File.WriteAllTextAsync(secret, Password, cancelled);
@@ -90,6 +92,16 @@ internal sealed class PrivatePostgres : IShopDatabase
             throw;
         }
 
+        return postgres;
+    }
+
+    /// <summary>Starts the server on what <see cref="CreateAsync"/> has made in an earlier run.</summary>
+    public static async Task<PrivatePostgres> ReopenAsync(
+        string programs, string directory, int port, Guard guard, CancellationToken cancelled)
+    {
+        var home = Path.Combine(directory, "postgres");
+        var postgres = new PrivatePostgres(programs, home, port, guard, await HandOverAsync(home, cancelled));
+        await postgres.StartAsync(cancelled); // If that fails, the guard ends the process.
         return postgres;
     }
 

@@ -38,18 +38,22 @@ internal static class ProcessTree
     }
 
     /// <summary>
-    /// Reads the second field after the process's name, which is in parentheses and may contain any character.
+    /// The fields of a process's stat file after its name, which is in parentheses and may contain any character. Null
+    /// if there is no such process.
     /// </summary>
-    private static int ParentOf(int pid)
+    public static string[]? StatusOf(int pid)
     {
         try
         {
             var stat = File.ReadAllText($"/proc/{pid}/stat");
-            return int.Parse(stat[(stat.LastIndexOf(')') + 2)..].Split(' ')[1], CultureInfo.InvariantCulture);
+            return stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
         }
         catch (IOException)
         {
-            return 0;
+            return null;
         }
     }
+
+    private static int ParentOf(int pid) =>
+        StatusOf(pid) is { } status ? int.Parse(status[1], CultureInfo.InvariantCulture) : 0;
 }

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Millrace.Commands;
 using Millrace.Commands.Access;
 using Millrace.Commands.Answers;
+using Millrace.Commands.Background;
 using Millrace.Commands.Bench;
 using Millrace.Commands.Cdc;
 using Millrace.Commands.Clusters;
@@ -43,7 +44,7 @@ public static class Program
         if (arguments is [Connect.SqlServer.Driver.DriverHost.Command])
             return RunSqlServerDriver();
         ThreadPool.SetMinThreads(Math.Max(MinPoolThreads, Environment.ProcessorCount), completionPortThreads: 1);
-        if (arguments is ["server", ..])
+        if (arguments is ["server", ..] or ["up", UpCommand.HostOption, ..])
             new Thread(Broker.Hosting.Node.Prepare) { IsBackground = true }.Start();
         if (arguments is not ["demo", ..]) // it draws a screen, and all names on it are its own
             Terminal.Protect(text => ArgumentSecrets.Redact(text, arguments));
@@ -124,6 +125,8 @@ public static class Program
 
     private static Command? Create(string name) => name switch
     {
+        "up" => UpCommand.Create(),
+        "down" => DownCommand.Create(),
         "server" => ServerCommand.Create(),
         "demo" => DemoCommand.Create(),
         "playground" => PlaygroundCommand.Create(),

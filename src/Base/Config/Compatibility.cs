@@ -21,6 +21,8 @@ public sealed partial record Compatibility
         ["remote.log.shutdown.timeout.ms"] = "5000",
     };
 
+    private static readonly Dictionary<string, string> SettingsOf07 = new() { ["sql.listeners"] = "127.0.0.1:9432" };
+
     private static readonly Dictionary<string, string> NoSettings = [];
 
     private readonly Release _release;
@@ -60,7 +62,8 @@ public sealed partial record Compatibility
     public string? StoredName => _release == Current._release ? null : Name;
 
     /// <summary>The server's settings that have another default than their definition.</summary>
-    public IReadOnlyDictionary<string, string> SettingDefaults => IsAtLeast(Release.V05) ? NoSettings : SettingsOf03;
+    public IReadOnlyDictionary<string, string> SettingDefaults =>
+        OpensSqlPort ? SettingsOf07 : IsAtLeast(Release.V05) ? NoSettings : SettingsOf03;
 
     /// <summary>Null if the setting has no such value.</summary>
     public static Compatibility? Find(string name) =>

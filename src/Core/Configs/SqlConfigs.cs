@@ -12,7 +12,8 @@ internal static class SqlConfigs
     public static readonly SettingList All = new();
 
     public static readonly StringSetting Listeners = new(All, "sql.listeners", "",
-        "The address for psql, PostgreSQL's drivers and 'millrace sql', such as 127.0.0.1:9432; empty for none.");
+        "The address for psql, PostgreSQL's drivers and 'millrace sql', or off. It is 127.0.0.1:9432 from "
+        + "compatibility=0.7 on, and otherwise off.");
     public static readonly BoolSetting Tls = new(All, "sql.tls.enable", true,
         "Whether the SQL port requires TLS if the server has a certificate.");
     public static readonly IntSetting MaxConnections = new(All, "sql.max.connections", 100,
@@ -40,7 +41,10 @@ internal static class SqlConfigs
         "The directory for snapshots of views and for state that exceeds the memory. It can be rebuilt from the "
         + "changelog topics. Empty means __cluster_metadata-0/sql in the data directory.");
 
+    public static bool IsOff(BrokerSettings settings) =>
+        settings[Listeners].Length == 0 || settings[Listeners].Equals("off", StringComparison.OrdinalIgnoreCase);
+
     /// <summary>Whether the SQL port has a certificate from ssl.* or listener.name.sql.ssl.*.</summary>
-    public static bool HasOwnTls(BrokerSettings settings) => settings[Listeners].Length > 0
+    public static bool HasOwnTls(BrokerSettings settings) => !IsOff(settings)
         && settings[Tls] && settings.OfListener(TlsListener).HasCertificate;
 }

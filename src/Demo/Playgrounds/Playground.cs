@@ -1,127 +1,101 @@
-using Npgsql;
-
 namespace Millrace.Demo.Playgrounds;
 
+/// <param name="Ports">For a sample, only PostgreSQL's port counts.</param>
+/// <param name="Programs">The directory of PostgreSQL's programs; null to find or install them.</param>
+/// <param name="Compatibility">The server's setting; null for none.</param>
+/// <param name="SampleFile">The file of a <see cref="SampleLink"/>, if <c>up</c> runs the server; otherwise null.
+/// </param>
+internal sealed record PlaygroundOptions(
+    PlaygroundPorts Ports, string? Programs, string? Compatibility, string? SampleFile);
+
 /// <summary>
-/// The shop's database and application, an empty database, and a server without connectors. It owns their processes
-/// and their directory, which its guard removes however this process ends. Not thread-safe.
+/// The sample shop and, unless <c>up</c> runs the server, a server without connectors. It owns their processes, which
+/// its guard ends however this process ends. The guard also removes the directory, but not that of <c>up</c>'s sample.
+/// Not thread-safe.
 /// </summary>
 internal sealed class Playground : IDisposable
 {
-    public const string Source = "shop", Target = "copy";
-    private const int TransactionsPerSecond = 20;
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(20);
-
-    private readonly PlaygroundPorts _ports;
-    private readonly string _directory = Guard.NewDirectory("millrace-playground-");
+    private readonly PlaygroundOptions _options;
     private readonly Guard _guard;
-    private readonly MillraceNode _server;
-    private PrivatePostgres _postgres = null!;
-    private OrderApplication _application = null!;
+    private readonly MillraceNode? _server;
 
-    /// <summary>Aborts the application's writers; null while the application is stopped.</summary>
-    private CancellationTokenSource? _writers;
-
-    public Playground(PlaygroundPorts ports)
+    /// <exception cref="DemoException">A port is busy.</exception>
+    public Playground(PlaygroundOptions options)
     {
-        _ports = ports;
-        _guard = new Guard(_directory, keep: false);
-        string[] listeners = ["--kafka", Address(ports.Kafka), "--sql", Address(ports.Sql)];
-        _server = new MillraceNode("Millrace", _directory, listeners, _guard) { Http = Address(ports.Http) };
-    }
-
-    public string ApplicationState =>
-        _writers is null ? "The application is stopped." : $"The application writes to {_postgres.ShopDatabase}.";
-
-    public IEnumerable<string> Describe()
-    {
-        yield return $"source   {_postgres.UrlOf(Source)}";
-        yield return $"target   {_postgres.UrlOf(Target)}";
-        yield return $"console  http://{_server.Http}/ui";
-        yield return $"Kafka    {Address(_ports.Kafka)}";
-        yield return $"SQL      {Address(_ports.Sql)}";
-        yield return $"log      {_server.Log}";
-        yield return $"{ApplicationState} 'millrace playground stop' removes everything.";
-        if (_ports == PlaygroundPorts.Default)
-            yield break;
-        yield return "These are not the default ports. Use the URLs above, and before other commands run:";
-        yield return $"export MILLRACE_BOOTSTRAP={Address(_ports.Kafka)} MILLRACE_HTTP_URL={_server.Http} "
-            + $"MILLRACE_SQL_ADDRESS={Address(_ports.Sql)}";
-    }
-
-    /// <param name="chosenPrograms">The directory of PostgreSQL's programs; null to find or install them.</param>
-    public async Task StartAsync(string? chosenPrograms, Action<string> report, CancellationToken cancelled)
-    {
-        var programs = await PostgresPrograms.FindAsync(chosenPrograms, _directory, report, cancelled);
-        report($"starting PostgreSQL ({programs}) and Millrace");
-        _postgres = await PrivatePostgres.CreateAsync(programs, _directory, _ports.Postgres, _guard, cancelled);
-        await using (var connection = await _postgres.ConnectAsync(cancelled))
+        _options = options;
+        var ports = options.Ports;
+        if (options.SampleFile is { } file)
         {
-            // Without statistics, the console cannot show how many rows the tables have.
-            await using var analyze = new NpgsqlCommand("ANALYZE", connection);
-            await analyze.ExecuteNonQueryAsync(cancelled);
-            foreach (var definition in (string[])[$"{Source} TEMPLATE postgres", Target])
-            {
-                await using var create = new NpgsqlCommand($"CREATE DATABASE {definition}", connection);
-                await create.ExecuteNonQueryAsync(cancelled);
-            }
+            var sample = SampleLink.Read(file) ?? throw new DemoException($"{file} names no sample.");
+            Folder = sample.Folder();
+            _guard = new Guard(Folder, keep: true);
+            Shop = new SampleShop(Folder, sample.Port, _guard);
+            return;
         }
 
+        ports.ThrowIfBusy();
+        Folder = Guard.NewDirectory("millrace-playground-");
+        _guard = new Guard(Folder, keep: false);
+        Shop = new SampleShop(Folder, ports.Postgres, _guard);
+        List<string> arguments = ["--kafka", Address(ports.Kafka), "--sql", Address(ports.Sql)];
+        if (options.Compatibility is { } release)
+            arguments.AddRange("--compatibility", release);
+        _server = new MillraceNode("Millrace", Folder, [.. arguments], _guard) { Http = Address(ports.Http) };
+    }
+
+    public string Folder { get; }
+
+    public SampleShop Shop { get; }
+
+    /// <summary>Whether the data directory of its sample is deleted, so that <c>down</c> cannot find it.</summary>
+    public bool IsOrphaned => _options.SampleFile is { } file && !File.Exists(file);
+
+    public IEnumerable<string> Describe() =>
+        Shop.Describe().Concat(_server is null ? [Shop.ApplicationState] : Describe(_server, _options.Ports));
+
+    public async Task StartAsync(Action<string> report, CancellationToken cancelled)
+    {
+        await Shop.StartAsync(_options.Programs, report, cancelled);
+
         // The server needs a pg_dump that is as new as this PostgreSQL.
-        Environment.SetEnvironmentVariable("PATH", $"{programs}:{Environment.GetEnvironmentVariable("PATH")}");
-        await _server.StartAsync(cancelled);
-        _application = new OrderApplication(_postgres, TransactionsPerSecond);
-        await MoveApplicationAsync(Source, cancelled);
+        Environment.SetEnvironmentVariable("PATH", $"{Shop.Programs}:{Environment.GetEnvironmentVariable("PATH")}");
+        if (_server is not null)
+            await _server.StartAsync(cancelled);
     }
 
     /// <summary>Restarts a server that has exited, so that users can try crashes.</summary>
     public async Task RestartCrashedAsync(CancellationToken cancelled)
     {
-        if (_postgres.HasFailed)
-            await _postgres.StartAsync(cancelled);
-        if (!_server.HasFailed)
+        await Shop.RestartCrashedAsync(cancelled);
+        if (_server is not { HasFailed: true })
             return;
         _server.Kill();
         await _server.StartAsync(cancelled);
     }
 
-    public async Task MoveApplicationAsync(string database, CancellationToken cancelled)
-    {
-        try
-        {
-            var tables = string.Join(", ", Shop.Tables);
-            await _postgres.ReadAsync($"SELECT FROM {tables}, application_progress LIMIT 0", database, cancelled);
-        }
-        catch (NpgsqlException failure)
-        {
-            throw new DemoException($"The application cannot use {database}: {failure.Message.Split('\n')[0]}. "
-                + "Copy all its tables there with 'millrace replicate' first.");
-        }
-
-        await StopApplicationAsync();
-        _postgres.ShopDatabase = database;
-        _writers = new CancellationTokenSource();
-        _application.Start(_writers.Token);
-    }
-
-    /// <summary>Returns when no writer has a connection.</summary>
-    public async Task StopApplicationAsync()
-    {
-        if (_writers is null)
-            return;
-        _writers.CancelAfter(StopTimeout); // A writer retries without end if the user has dropped its database.
-        await _application.StopAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _writers.Dispose();
-        _writers = null;
-    }
+    /// <summary>Has the guard remove the directory of a sample too.</summary>
+    public void Discard() => _guard.StopKeeping();
 
     public void Dispose()
     {
-        _writers?.Dispose();
-        _server.Dispose();
-        _postgres?.Dispose();
+        _server?.Dispose();
+        Shop.Dispose();
         _guard.Dispose();
     }
 
     private static string Address(int port) => $"127.0.0.1:{port}";
+
+    private IEnumerable<string> Describe(MillraceNode server, PlaygroundPorts ports)
+    {
+        yield return $"console  http://{server.Http}/ui";
+        yield return $"Kafka    {Address(ports.Kafka)}";
+        yield return $"SQL      {Address(ports.Sql)}";
+        yield return $"log      {server.Log}";
+        yield return $"{Shop.ApplicationState} 'millrace playground stop' removes everything.";
+        if (ports == PlaygroundPorts.Default)
+            yield break;
+        yield return "These are not the default ports. Use the URLs above, and before other commands run:";
+        yield return $"export MILLRACE_BOOTSTRAP={Address(ports.Kafka)} MILLRACE_HTTP_URL={server.Http} "
+            + $"MILLRACE_SQL_ADDRESS={Address(ports.Sql)}";
+    }
 }

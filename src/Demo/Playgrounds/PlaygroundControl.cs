@@ -11,9 +11,19 @@ internal enum PlaygroundRequest
     WriteToSource,
     WriteToTarget,
     Stop,
+
+    /// <summary>Stops a sample, and keeps its databases.</summary>
+    Suspend,
 }
 
-internal sealed record PlaygroundResponse(string[] Lines, bool IsRefusal = false);
+internal sealed record PlaygroundResponse(string[] Lines, bool IsRefusal = false)
+{
+    /// <summary>The directory of the databases, in a response to <see cref="PlaygroundRequest.Describe"/>.</summary>
+    public string? Folder { get; init; }
+
+    /// <summary>The same for PostgreSQL's programs.</summary>
+    public string? Programs { get; init; }
+}
 
 /// <summary>
 /// How commands reach the user's one playground: a Unix socket in a private directory. A request is one byte, and its
@@ -41,9 +51,8 @@ internal static class PlaygroundControl
     public static async Task<bool> LaunchAsync(
         IEnumerable<string> arguments, Action<string> report, CancellationToken cancelled)
     {
-        var detach = ChildProcess.IsOnPath("setsid") ? "setsid" : "nohup";
-        string[] words = ["-c", $"exec {detach} \"$@\" </dev/null 2>&1", "sh", .. ChildProcess.ThisProgram(arguments)];
-        var start = new ProcessStartInfo("/bin/sh", words) { RedirectStandardOutput = true, WorkingDirectory = "/" };
+        var start = BackgroundProcess.StartInfo(arguments, log: null);
+        start.WorkingDirectory = "/";
 
         // These are the settings of the user's real server, such as its bucket.
         foreach (var name in start.Environment.Keys.Where(key => key.Split('_')[0] is "MILLRACE" or "KAFKA").ToList())

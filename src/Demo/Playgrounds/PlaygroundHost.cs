@@ -9,7 +9,7 @@ internal static class PlaygroundHost
 {
     private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(500);
 
-    public static async Task RunAsync(PlaygroundPorts ports, string? programs, CancellationToken cancelled)
+    public static async Task RunAsync(PlaygroundOptions options, CancellationToken cancelled)
     {
         var address = CreateAddress();
         await using var owner = TryLock();
@@ -25,12 +25,11 @@ internal static class PlaygroundHost
         using var listener = NewSocket();
         listener.Bind(address);
         listener.Listen();
-        ports.ThrowIfBusy();
         Socket? stopper;
+        var playground = new Playground(options);
         try
         {
-            using var playground = new Playground(ports);
-            await playground.StartAsync(programs, Console.WriteLine, cancelled);
+            await playground.StartAsync(Console.WriteLine, cancelled);
             Console.WriteLine(Ready);
             stopper = await ServeAsync(listener, playground, cancelled);
         }
@@ -38,6 +37,10 @@ internal static class PlaygroundHost
         {
             await File.WriteAllTextAsync(FailureFile, failure.Message, cancelled);
             throw;
+        }
+        finally
+        {
+            playground.Dispose();
         }
 
         // The response comes last, so that the next command can start a new playground.
@@ -50,7 +53,7 @@ internal static class PlaygroundHost
     /// <summary>Returns the client that requests the stop, or null if the socket is deleted and none can.</summary>
     private static async Task<Socket?> ServeAsync(Socket listener, Playground playground, CancellationToken cancelled)
     {
-        while (File.Exists(SocketFile))
+        while (File.Exists(SocketFile) && !playground.IsOrphaned)
         {
             cancelled.ThrowIfCancellationRequested();
             await playground.RestartCrashedAsync(cancelled);
@@ -60,27 +63,33 @@ internal static class PlaygroundHost
             await using var stream = new NetworkStream(client);
             var request = (PlaygroundRequest)stream.ReadByte();
             if (request == PlaygroundRequest.Stop)
+                playground.Discard();
+            if (request is PlaygroundRequest.Stop or PlaygroundRequest.Suspend)
                 return client;
             Respond(client, await ExecuteAsync(playground, request, cancelled));
         }
 
+        if (playground.IsOrphaned)
+            playground.Discard();
         return null;
     }
 
     private static async Task<PlaygroundResponse> ExecuteAsync(
         Playground playground, PlaygroundRequest request, CancellationToken cancelled)
     {
+        var shop = playground.Shop;
         try
         {
             await (request switch
             {
-                PlaygroundRequest.StopApplication => playground.StopApplicationAsync(),
-                PlaygroundRequest.WriteToSource => playground.MoveApplicationAsync(Playground.Source, cancelled),
-                PlaygroundRequest.WriteToTarget => playground.MoveApplicationAsync(Playground.Target, cancelled),
+                PlaygroundRequest.StopApplication => shop.StopApplicationAsync(),
+                PlaygroundRequest.WriteToSource => shop.MoveApplicationAsync(SampleShop.Source, cancelled),
+                PlaygroundRequest.WriteToTarget => shop.MoveApplicationAsync(SampleShop.Target, cancelled),
                 _ => Task.CompletedTask,
             });
-            return new(
-                request == PlaygroundRequest.Describe ? [.. playground.Describe()] : [playground.ApplicationState]);
+            return request == PlaygroundRequest.Describe
+                ? new([.. playground.Describe()]) { Folder = playground.Folder, Programs = shop.Programs }
+                : new([shop.ApplicationState]);
         }
         catch (DemoException refusal)
         {

@@ -6,7 +6,7 @@ internal sealed record CommandGroup(string Title, IReadOnlyList<string> Names)
     /// <summary>Every command, in the order of --help: the usual ones come first.</summary>
     public static IReadOnlyList<CommandGroup> All =>
     [
-        new("Start", ["demo", "playground", "server"]),
+        new("Start", ["up", "down", "demo", "playground", "server"]),
         new("Copy and query a database", ["replicate", "stream", "pipeline", "trace", "erase", "sql"]),
         new("Read and write topics", ["topic", "produce", "consume", "group", "schema", "transaction"]),
         new("Run connectors", ["connector", "cdc", "connect"]),

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Millrace.Base.Config;
 using Millrace.Demo;
 using Millrace.Demo.Playgrounds;
 
@@ -7,6 +8,8 @@ namespace Millrace.Commands;
 /// <summary><c>millrace playground</c>: databases and a server to try the other commands with.</summary>
 internal sealed class PlaygroundCommand
 {
+    public const string HostOption = "--as-host", SampleOption = "--as-sample";
+
     private readonly Option<string> _ports = new("--ports")
     {
         Description = "The ports on 127.0.0.1.",
@@ -20,8 +23,17 @@ internal sealed class PlaygroundCommand
         HelpName = "DIR",
     };
 
+    private readonly Option<string?> _compatibility = new("--compatibility")
+    {
+        Description = $"The release whose defaults the server has: {Compatibility.Choices}.",
+        HelpName = "RELEASE",
+    };
+
+    /// <summary>Makes the background process run the sample that this file names, and no server.</summary>
+    private readonly Option<string?> _sample = new(SampleOption) { Hidden = true };
+
     /// <summary>Marks the background process that the command starts.</summary>
-    private readonly Option<bool> _isHost = new("--as-host") { Hidden = true };
+    private readonly Option<bool> _isHost = new(HostOption) { Hidden = true };
 
     public static Command Create() => new PlaygroundCommand().Build();
 
@@ -31,7 +43,7 @@ internal sealed class PlaygroundCommand
             "Start a sample database with its application, an empty database and a server, in the background.",
             "millrace playground", "millrace playground app stop", "millrace playground stop")
         {
-            _ports, _postgres, _isHost, Application(), Stop(),
+            _ports, _postgres, _compatibility, _sample, _isHost, Application(), Stop(),
         };
         return With(command, StartAsync);
     }
@@ -39,13 +51,13 @@ internal sealed class PlaygroundCommand
     private static DocumentedCommand Application()
     {
         var where = new Argument<string>("database") { Description = "The database to write to, or stop." }
-            .AcceptOnlyFromAmong(Playground.Source, Playground.Target, "stop");
+            .AcceptOnlyFromAmong(SampleShop.Source, SampleShop.Target, "stop");
         var command = new DocumentedCommand("app", "Stop the playground's application, or point it at a database.",
             "millrace playground app stop", "millrace playground app copy") { where };
         return With(command, (result, cancelled) => SendAsync(result.GetValue(where) switch
         {
-            Playground.Source => PlaygroundRequest.WriteToSource,
-            Playground.Target => PlaygroundRequest.WriteToTarget,
+            SampleShop.Source => PlaygroundRequest.WriteToSource,
+            SampleShop.Target => PlaygroundRequest.WriteToTarget,
             _ => PlaygroundRequest.StopApplication,
         }, cancelled));
     }
@@ -61,15 +73,20 @@ internal sealed class PlaygroundCommand
         var programs = result.GetValue(_postgres);
         if (programs is not null && !PostgresPrograms.IsServer(programs))
             return Failure.Usage($"--postgres {programs}: no initdb and postgres there.");
+        var release = result.GetValue(_compatibility);
+        if (release is not null && Compatibility.Find(release) is null)
+            return Failure.Usage($"--compatibility {release}: must be {Compatibility.Choices}.");
         if (result.GetValue(_isHost))
         {
-            await PlaygroundHost.RunAsync(ports, programs, cancelled);
+            await PlaygroundHost.RunAsync(new(ports, programs, release, result.GetValue(_sample)), cancelled);
             return ExitCode.Success;
         }
 
         List<string> host = ["playground", _isHost.Name, _ports.Name, $"{ports}"];
         if (programs is not null)
             host.AddRange(_postgres.Name, Path.GetFullPath(programs));
+        if (release is not null)
+            host.AddRange(_compatibility.Name, release);
         return await PlaygroundControl.LaunchAsync(host, Console.Error.WriteLine, cancelled)
             ? await SendAsync(PlaygroundRequest.Describe, cancelled)
             : ExitCode.Failure;

@@ -26,6 +26,8 @@ internal sealed class GivenSettings
         }
 
         var isEarlierDirectory = KeepEarlierDataDirectory(given);
+        if (!Chosen.ContainsKey(Compatibility.Setting) && RememberedDefaults.Read(DataDirectory, report) is { } kept)
+            Chosen[kept.Key] = _resolved[kept.Key] = kept;
         var nodeId = int.TryParse(_resolved.GetValueOrDefault("node.id")?.Text, out var id) ? id : 1;
         IsCluster = new QuorumSettings(_resolved, report).IsCluster(nodeId, DataDirectory);
         foreach (var value in _resolved.Values.ToList())

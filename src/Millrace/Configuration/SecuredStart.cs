@@ -18,8 +18,7 @@ internal static class SecuredStart
         {
             try
             {
-                if (!OperatingSystem.IsWindows())
-                    Directory.CreateDirectory(data, Private);
+                CreatePrivateDirectory(data);
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
@@ -27,6 +26,10 @@ internal static class SecuredStart
             }
         }
     }
+
+    /// <summary>A data directory has the databases' passwords and rows.</summary>
+    public static void CreatePrivateDirectory(string path) =>
+        _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, Private);
 
     /// <param name="settings">The server's settings.</param>
     /// <param name="hasScramUsers">Whether the cluster's metadata has any.</param>

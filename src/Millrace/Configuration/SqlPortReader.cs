@@ -1,3 +1,4 @@
+using System.Net;
 using Millrace.Broker;
 using Millrace.Core.Configs;
 using Millrace.Web.Access;
@@ -13,7 +14,7 @@ internal static class SqlPortReader
         BrokerSettings broker, IReadOnlyList<BrokerListener> listeners, HttpSettings http,
         IReadOnlyDictionary<string, GivenValue> given, SettingsReport report)
     {
-        if (broker[SqlConfigs.Listeners].Length == 0)
+        if (SqlConfigs.IsOff(broker))
         {
             foreach (var key in new string[] { SqlConfigs.Tls, SqlConfigs.MaxConnections }.Where(given.ContainsKey))
                 report.Warn(given[key], $"no effect, {SqlConfigs.Listeners} is not set");
@@ -31,6 +32,37 @@ internal static class SqlPortReader
             : http.TlsListener ?? listeners.FirstOrDefault(it => it.Protocol.UsesTls && !it.IsProtected)?.Name;
         if (tls is null && broker[SqlConfigs.Tls] && given.TryGetValue(SqlConfigs.Tls, out var wanted))
             report.Refuse(wanted, $"needs a certificate: set {TlsConfigs.KeystoreLocation}");
-        return new SqlPortSettings(address, tls, broker[SqlConfigs.MaxConnections]);
+        var isDefault = !given.ContainsKey(SqlConfigs.Listeners);
+        if (isDefault && WhatItLacks(broker, tls, listeners, http) is { } protection)
+        {
+            report.Warnings.Add($"The SQL port stays closed, because it would lack the {protection} of another port. "
+                + $"Set {SqlConfigs.Listeners} to {address} to open it, or to off.");
+            return null;
+        }
+
+        return new SqlPortSettings(address, tls, broker[SqlConfigs.MaxConnections]) { IsDefault = isDefault };
+    }
+
+    /// <summary>The warning of a server that continues without its default SQL port.</summary>
+    public static string Busy(IPEndPoint address) =>
+        $"The SQL port is off, because another program listens on {address}, and 'millrace sql' would reach that "
+        + "one. Give --sql another address, or off.";
+
+    /// <summary>
+    /// Compares the port with the HTTP port, whose logins it shares, and with the Kafka listeners if they all agree.
+    /// Returns null if it is protected as well as those.
+    /// </summary>
+    private static string? WhatItLacks(
+        BrokerSettings broker, string? tls, IReadOnlyList<BrokerListener> listeners, HttpSettings http)
+    {
+        if (tls is null && Others(name => name is not null))
+            return "TLS";
+        return !NeedsCertificate(tls) && Others(NeedsCertificate) ? "client certificates" : null;
+
+        bool Others(Func<string?, bool> hasProtection) => hasProtection(http.TlsListener)
+            || (listeners.Count > 0 && listeners.All(it => hasProtection(it.Protocol.UsesTls ? it.Name : null)));
+
+        bool NeedsCertificate(string? listener) => listener is not null && "required".Equals(
+            broker.OfListener(listener).Find(TlsConfigs.ClientAuth), StringComparison.OrdinalIgnoreCase);
     }
 }

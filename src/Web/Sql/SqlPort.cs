@@ -13,7 +13,11 @@ namespace Millrace.Web.Sql;
 
 /// <summary>The settings of the port for PostgreSQL's clients.</summary>
 /// <param name="TlsListener">The listener whose ssl.* settings apply; null for no TLS.</param>
-public sealed record SqlPortSettings(IPEndPoint Address, string? TlsListener, int MaxConnections);
+public sealed record SqlPortSettings(IPEndPoint Address, string? TlsListener, int MaxConnections)
+{
+    /// <summary>Whether no setting names the address, so that the server also starts if that is busy.</summary>
+    public bool IsDefault { get; init; }
+}
 
 /// <summary>
 /// Accepts PostgreSQL's clients, and serves each on its own thread. Connections that have not logged in have a limit
@@ -45,8 +49,17 @@ public sealed class SqlPort : IAsyncDisposable
         _listener = new Socket(settings.Address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         if (settings.Address.Address.Equals(IPAddress.IPv6Any))
             _listener.DualMode = true;
-        _listener.Bind(settings.Address);
-        _listener.Listen();
+        try
+        {
+            _listener.Bind(settings.Address);
+            _listener.Listen();
+        }
+        catch (SocketException)
+        {
+            _listener.Dispose();
+            throw;
+        }
+
         _accepting = AcceptAsync();
     }
 

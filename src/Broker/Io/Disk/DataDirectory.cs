@@ -187,7 +187,8 @@ internal sealed class DataDirectory : IDisposable
         path, MetaPropertiesName,
         $"version=1\ncluster.id={meta.ClusterId}\nnode.id={meta.NodeId}\ndirectory.id={meta.DirectoryId}\n");
 
-    private static void WriteDurably(string path, string name, string text)
+    /// <inheritdoc cref="WriteFile"/>
+    public static void WriteDurably(string path, string name, string text)
     {
         var temporary = System.IO.Path.Combine(path, name + ".tmp");
         using (var file = File.OpenHandle(temporary, FileMode.Create, FileAccess.Write))

@@ -168,6 +168,7 @@ internal sealed class DirectoryVerifier(
         else if (!_checkpoints.ContainsKey(name) && name != ScrubCheckpoint.FileName
             && name is not (MetaProperties or CleanShutdown or ".lock" or "bootstrap.checkpoint" or "lost+found")
             && name is not ("quorum.properties" or "decommissioned")
+            && name is not ("compatibility" or "up.json" or "up.lock" or "up.log" or "up.sample")
             && name is not ("remote-log-index-cache" or "remote-deletions.list")
             && name is not (DataKeys.FileName or DataKeys.CopyName or "connector-secrets.key")
             && name is not ("log-dirs.list" or "log-dirs.generations" or "broker-runs.list" or "directory-origin"))

@@ -28,13 +28,20 @@ internal sealed class RestCommand(string name, string description, params string
     {
         ServerHttp.AddTo(this);
         Add(_output);
-        SetAction((result, cancelled) => Failure.RunAsync(async () =>
+        SetAction((result, cancelled) => CallAsync(result, null, result.GetValue(_output), action, cancelled));
+        return this;
+    }
+
+    /// <summary>Runs an action, reports its errors, and returns the exit code.</summary>
+    /// <param name="address">Null for the server that the options name.</param>
+    public static Task<int> CallAsync(ParseResult result, string? address, AnswerForm form,
+        Func<RestCall, Task<int>> action, CancellationToken cancelled) => Failure.RunAsync(async () =>
         {
-            using var client = ServerHttp.Client(result);
+            using var client = ServerHttp.Client(result, address);
             client.Timeout = Timeout.InfiniteTimeSpan; // verify and replay take as long as the data needs
             try
             {
-                return await action(new(result, client, new Answer(result.GetValue(_output), Console.Out), cancelled));
+                return await action(new(result, client, new Answer(form, Console.Out), cancelled));
             }
             catch (RefusedException refused)
             {
@@ -44,9 +51,7 @@ internal sealed class RestCommand(string name, string description, params string
             {
                 return ServerHttp.Unreachable(client, away);
             }
-        }));
-        return this;
-    }
+        });
 
     /// <summary>
     /// Sets an action for each of several connectors. It gets the connector's path and returns one word. A refusal does

@@ -54,7 +54,7 @@ internal sealed class PipelineServer
                 return await CallAsync(result, null, null, action);
             if (result.GetValue<string?>("--http") is not null)
                 throw new UsageException("Give --data or --http, not both.");
-            CreatePrivateDirectory(data);
+            SecuredStart.CreatePrivateDirectory(data);
             var address = Path.Combine(data, AddressFile);
             await using var owner = TryLock(Path.Combine(data, LockFile));
             if (owner is null)
@@ -93,11 +93,6 @@ internal sealed class PipelineServer
             && path.Split('/') is not (["", "dev", "fd" or "stdin", ..] or ["", "proc", ..])
             && new FileInfo(path) is { Exists: true, Length: > 0 };
     }
-
-    /// <summary>The directory has the databases' passwords and rows.</summary>
-    private static void CreatePrivateDirectory(string path) => _ = OperatingSystem.IsWindows()
-        ? Directory.CreateDirectory(path)
-        : Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
 
     private static FileStream? TryLock(string path)
     {

@@ -44,24 +44,27 @@ internal static class ServerCommand
             "millrace server --data ./data", "millrace server --config millrace.yaml",
             "millrace server --connector shop.properties --set num.partitions=3");
         options.AddTo(command);
-        command.SetAction(result =>
-        {
-            try
-            {
-                var settings = options.Read(result);
-                Log.IsJson = settings.Broker[BrokerConfigs.LoggingFormat] == "json";
-                Log.Level = Enum.Parse<NoticeLevel>(settings.Broker[BrokerConfigs.LoggingLevel], ignoreCase: true);
-                foreach (var notice in settings.Notices)
-                    Log.Line(notice);
-                return Rejoining.Run(() => Serve(settings));
-            }
-            catch (Exception wrong)
-                when (wrong is UsageException or DataDirectoryException or ConfigException or InvalidConfigException)
-            {
-                return Failure.Usage(wrong.Message);
-            }
-        });
+        command.SetAction(result => Run(() => options.Read(result)));
         return command;
+    }
+
+    /// <summary>Runs a server until it is stopped or the work ends, and returns the exit code.</summary>
+    public static int Run(Func<ServerSettings> read, Func<EmbeddedServer, Task<int>>? work = null)
+    {
+        try
+        {
+            var settings = read();
+            Log.IsJson = settings.Broker[BrokerConfigs.LoggingFormat] == "json";
+            Log.Level = Enum.Parse<NoticeLevel>(settings.Broker[BrokerConfigs.LoggingLevel], ignoreCase: true);
+            foreach (var notice in settings.Notices)
+                Log.Line(notice);
+            return Rejoining.Run(() => Serve(settings, work));
+        }
+        catch (Exception wrong)
+            when (wrong is UsageException or DataDirectoryException or ConfigException or InvalidConfigException)
+        {
+            return Failure.Usage(wrong.Message);
+        }
     }
 
     /// <summary>Runs a server on free loopback ports for as long as a command's work takes.</summary>
@@ -75,6 +78,12 @@ internal static class ServerCommand
             const string AllowedPaths = $"{ConfigProviders.Setting}.file.param.allowed.paths";
             string[] given = ["--data", data, "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0"];
             var settings = options.Read(command.Parse(given));
+            if (settings.SqlPort is { IsDefault: true })
+            {
+                given = [.. given, "--sql", "off"];
+                settings = options.Read(command.Parse(given));
+            }
+
             var paths = settings.Given.Where(it => it.Key == AllowedPaths).Select(it => it.Text).Concat(secretFiles);
             if (secretFiles.Count > 0)
                 settings =
@@ -89,7 +98,7 @@ internal static class ServerCommand
 
     /// <summary>Starts the broker first, so that it serves before any HTTP or connector code is loaded.</summary>
     [SuppressMessage("Reliability", "CA2025", Justification = "GetResult waits for the task.")]
-    private static int Serve(ServerSettings settings, Func<EmbeddedServer, Task<int>>? work = null)
+    private static int Serve(ServerSettings settings, Func<EmbeddedServer, Task<int>>? work)
     {
         var (listeners, data) = (settings.Listeners, settings.Broker[LogDirConfigs.Directories]);
         using var stop = new StopSignal();
@@ -222,7 +231,7 @@ internal static class ServerCommand
         refills.Writers = (connectors, sql);
         var web = await StartWebAsync(node, settings, connectors, registry, sql, backup);
         await using (web)
-        await using (settings.SqlPort is null ? null : OpenSqlPort(node, settings, sql))
+        await using (var sqlPort = settings.SqlPort is null ? null : OpenSqlPort(node, settings, sql))
         await using (settings.MqttPort is null ? null : OpenMqttPort(node, settings))
         using (Environment.GetEnvironmentVariable(OtlpExport.Endpoint) is null ? null : Export(node, connectors, sql))
         {
@@ -241,7 +250,10 @@ internal static class ServerCommand
             if (work is not null)
             {
                 await (own?.HasReadStore ?? Task.CompletedTask);
-                return await work(new EmbeddedServer($"{node.Address}", $"{web.Address}", stop.Token));
+                var code = await work(new EmbeddedServer($"{node.Address}", $"{web.Address}",
+                    sqlPort?.Address.ToString(), connectors, node.Left, stop.Token));
+                backup?.BeginShutdown();
+                return code == ExitCode.Success ? Outcome(node) : code;
             }
             Console.WriteLine($"ready kafka={node.Address} http={web.Address}");
             var systemd = new SystemdNotifier(); // does nothing unless systemd started the process
@@ -333,13 +345,18 @@ internal static class ServerCommand
     /// <summary>Not inlined, so that a server without the port loads none of its code.</summary>
     /// <exception cref="UsageException">The port cannot be bound.</exception>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static IAsyncDisposable OpenSqlPort(Node node, ServerSettings settings, SqlHosting sql)
+    private static SqlPort? OpenSqlPort(Node node, ServerSettings settings, SqlHosting sql)
     {
         try
         {
             var port = new SqlPort(settings.SqlPort!, node, settings.HttpPort, sql, Log.Line);
             Log.Line(Notice.Info($"listening for SQL clients on {port.Address.As("at")}"));
             return port;
+        }
+        catch (SocketException) when (settings.SqlPort!.IsDefault)
+        {
+            Log.Line(SqlPortReader.Busy(settings.SqlPort.Address));
+            return null;
         }
         catch (SocketException taken)
         {

@@ -48,9 +48,14 @@ internal sealed class ServerOptions
         Named("trace.requests", "true|false", "--trace-requests"),
         Named("logging.level", "LEVEL", "--log-level"),
         Named("logging.format", "FORMAT", "--log-format"),
+        Named(Compatibility.Setting, "RELEASE", "--compatibility"),
     ];
 
     public Option Data => _named[0].Option;
+
+    public Option<string?> Defaults => _named[^1].Option;
+
+    public Option<string?> Config => _config;
 
     /// <summary>For a command that works on a node's directories, and opens no port.</summary>
     public void AddDirectoriesTo(Command command)
