@@ -5,4 +5,7 @@ public sealed partial record Compatibility
 {
     /// <summary>Whether a server opens its SQL port on loopback without being asked.</summary>
     public bool OpensSqlPort => IsAtLeast(Release.V07);
+
+    /// <summary>Whether a new pipeline prints the hints that need no action only in a dry run.</summary>
+    public bool KeepsAdviceForDryRun => IsAtLeast(Release.V07);
 }

@@ -95,6 +95,9 @@ internal sealed partial class PipelineSetup(
 
         _found.AddRange(AskAboutTimes(tables));
         var definition = await DefineAsync(capture);
+        var opposite = new OppositePipelines(connectors, definition);
+        if (!IsWayBack)
+            opposite.RequireNoCircle(request, tables);
         var sink = WithRules(SinkOf(session, prefix, tables), definition, tables, checkpoint: null);
         PipelineException.ThrowIf(connectors.Authorize(sink));
         var (schema, checkpoint) = await PlanTargetAsync(sink, capture, tables);
@@ -122,7 +125,8 @@ internal sealed partial class PipelineSetup(
         sink = new PasswordFile(_target, request.TargetPasswordFile).Refer(connectors, sink, _found);
         var plan = new PipelinePlan(name, Exists: false)
         {
-            Findings = [.. _found.OrderBy(it => it.Name != SourceScheme.Standby).Select(PipelineFinding.Of)],
+            Findings = [.. _found.OrderBy(it => it.Name != SourceScheme.Standby).Select(opposite.WithCaution)
+                .Select(PipelineFinding.Of)],
             Tables = tables.ConvertAll(table => table.Listed),
             Before = schema.Before,
             After = schema.After,

@@ -1,3 +1,4 @@
+using Millrace.Base.Config;
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Cdc.Rules;
@@ -75,10 +76,11 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
         foreach (var name in TableSelection.Unmatched(
             given.Tables.Concat(given.Exclude), names, TableSelection.TableParts))
             found.Add(new Finding("unknown_table", $"'{name}' matches no table of the source",
-                $"name a table as TABLE or SCHEMA.TABLE. The source has {NameList.Of(names)}"));
+                SuggestionFor(name, names)
+                ?? $"name a table as TABLE or SCHEMA.TABLE. The source has {NameList.Of(names)}"));
         var columns = selected.SelectMany(table => table.Columns, (table, it) => $"{table.Listed}.{it.Name}").ToList();
         found.AddRange(Unknown("the mask", given.Mask).Concat(Unknown("the excluded column", given.ExcludeColumns)));
-        if (selected.Count == 0)
+        if (selected.Count == 0 && !found.Exists(finding => finding.Name == "unknown_table"))
             found.Add(new Finding("no_tables", "the source has no table to copy that its user can see",
                 "check the database's name, --tables and --exclude, and grant SELECT on the tables"));
         return found;
@@ -88,6 +90,10 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
                 "unknown_column", $"{subject} '{name}' matches no column of the copied tables",
                 "name a column as TABLE.COLUMN or SCHEMA.TABLE.COLUMN"));
     }
+
+    private static string? SuggestionFor(string misspelt, IEnumerable<string> tables) =>
+        NearestName.Of(misspelt, tables.SelectMany(it => new[] { it.Split('.')[^1], it }), changes: 2) is { } near
+            ? $"Did you mean {near}?" : null;
 
     public IEnumerable<Finding> Check(SurveyedTable table)
     {

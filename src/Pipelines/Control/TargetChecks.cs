@@ -24,7 +24,8 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
     [
         .. (await _plugin.PreflightAsync(sink, connectors.BootstrapServers, cancellation))
             .Where(it => it.Name is not ("topic_missing" or "foreign_keys_and_triggers" or "source_not_exact"))
-            .Select(it => it.Name == Unusable ? it with { Problem = $"cannot use the target: {it.Problem}" } : it),
+            .Select(it => it.Name == Unusable ? it with { Problem = $"cannot use the target: {it.Problem}" } : it)
+            .Select(it => it with { Cure = InUsersTerms(it.Cure) }),
     ];
 
     /// <summary>What the target itself has stored under the sink's name; null if nothing.</summary>
@@ -61,6 +62,10 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
         Task<bool> IsOfOwnSourceAsync(Checkpoint other, CancellationToken token) =>
             new DatabaseIdentities(connectors, token).IsOfSourceAsync(other, sink, capture);
     }
+
+    /// <summary>A pipeline's user has given a URL, and not the sink's property.</summary>
+    private static string InUsersTerms(string cure) =>
+        cure.Replace("connection.url", "the target's URL", StringComparison.Ordinal);
 
     /// <summary>Such a target lets pipelines share a table, so --adopt must not be the first advice.</summary>
     private void NameOtherPipelines(List<Finding> findings)

@@ -133,7 +133,7 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
                     new SqlException(
                         SqlState.NotInPrerequisiteState, SourceOptions.Respell(it.Problem), cause: e)
                     {
-                        Hint = SourceOptions.Reword(it.Fix, source),
+                        Hint = SourceOptions.Reword(it.Fix, source).ReplaceLineEndings("; "),
                     },
                 UnauthorizedAccessException => new SqlException(SqlState.InsufficientPrivilege, e.Message, cause: e),
                 ConfigException => new SqlException(SqlState.InvalidParameter, e.Message, cause: e),

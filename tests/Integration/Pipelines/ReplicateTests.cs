@@ -184,6 +184,67 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
         }
     }
 
+    [Fact]
+    public async Task SwappedUrlsAreRefusedButChainsAndAWayBackAreNot()
+    {
+        const string Orders = "CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1)";
+        await CreateAsync(Orders);
+        var (before, after) = ($"{_name}_before", $"{_name}_after");
+        await Postgres.CreateDatabaseAsync(before);
+        await Postgres.CreateDatabaseAsync(after);
+        await Postgres.SqlAsync(before, Orders);
+        await using var server = await MillraceServer.Start();
+        await server.RunAsync(0, "replicate", Url(_name), Url(Copy));
+        await server.RunAsync(0, "replicate", Url(Copy), Url(after));
+
+        var alias = Url(_name).Replace("127.0.0.1", "localhost", StringComparison.Ordinal);
+        string[][] mistakes =
+            [[Url(Copy), Url(_name)], [Url(Copy), alias, "--adopt"], [Url(after), Url(_name), "--adopt", "--dry-run"]];
+        foreach (var mistake in mistakes)
+        {
+            var refusal = await server.RunAsync(2, ["replicate", .. mistake]);
+            Assert.Contains($"is the source of pipeline {_name},", refusal);
+            Assert.DoesNotContain("--adopt", refusal);
+        }
+
+        Assert.Contains($"Fix: this target is the source of pipeline {_name}, so check",
+            await server.RunAsync(2, "replicate", Url(before), Url(_name)));
+        await server.RunAsync(0, "replicate", Url(before), Url(_name), "--adopt", "--dry-run");
+        await Postgres.SqlAsync(Copy, "CREATE TABLE own (id int PRIMARY KEY)");
+        await server.RunAsync(0, "replicate", Url(Copy), Url(_name), "--tables", "own", "--dry-run");
+        await Postgres.SqlAsync(Copy, "DROP TABLE own");
+        await server.RunAsync(0, "pipeline", "delete", Copy);
+        await server.RunAsync(0, "pipeline", "cutover", _name);
+        await server.RunAsync(0, "replicate", Url(Copy), Url(_name), "--adopt", "--dry-run");
+        await server.RunAsync(0, "pipeline", "delete", _name);
+    }
+
+    [Fact]
+    public async Task MistakesOfTheFirstHourGetOneClearMessage()
+    {
+        await CreateAsync("CREATE TABLE orders (id int PRIMARY KEY)");
+        var sql = $"127.0.0.1:{FreePort.Next()}";
+        await using var server = await MillraceServer.Start("--compatibility", "0.7", "--sql", sql);
+
+        var missing = await server.RunAsync(2, "replicate", Url(_name), Url($"{_name}_missing"));
+        Assert.Contains("in the target's URL. If the database does not exist, create it", missing);
+        Task<string> Create(string tables) =>
+            RunAsync(1, "sql", "--sql", sql, $"CREATE SOURCE s FROM '{Url(_name)}' FOR TABLES ({tables})");
+        Assert.Matches(@"^[^;\n]*'ordrs' matches no table[^;\n]*Did you mean orders\?\n$", await Create("ordrs"));
+        Assert.DoesNotContain(@"\n", await Create("ordrs, other"));
+
+        var dryRun = await server.RunAsync(0, "replicate", Url(_name), Url(Copy), "--dry-run");
+        var created = await server.RunAsync(0, "replicate", Url(_name), Url(Copy));
+        foreach (var advice in new[] { "none is needed now", "this is harmless" })
+        {
+            Assert.Contains(advice, dryRun);
+            Assert.DoesNotContain(advice, created);
+        }
+
+        Assert.Contains("warning: max_slot_wal_keep_size", created);
+        await server.RunAsync(0, "pipeline", "delete", _name);
+    }
+
     private string Url(string database) => $"postgresql://postgres:hunter2@127.0.0.1:{Postgres.Port}/{database}";
 
     private async Task CreateAsync(string schema)

@@ -90,6 +90,30 @@ public sealed class SecurityProfileTests : IDisposable
             () => Of([.. lines, "sql.tls.enable=false"])).Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(null)]
+    [InlineData(null, "compatibility=0.6")]
+    [InlineData("127.0.0.1:9432", "compatibility=0.7")]
+    [InlineData("127.0.0.1:9432", "compatibility=0.7", "listeners=0.0.0.0:9092", "http.listeners=0.0.0.0:8083")]
+    [InlineData(null, "compatibility=0.7", "sql.listeners=off")]
+    [InlineData(null, "compatibility=0.7", "sql.listeners=")]
+    public void TheNewestDefaultsOpenTheSqlPortOnLoopback(string? address, params string[] lines) =>
+        Assert.Equal(address, Of(lines).SqlPort?.Address.ToString());
+
+    [Fact]
+    public void TheDefaultSqlPortIsNeverMoreOpenThanTheOthers()
+    {
+        string[] lines = [.. Secured, Strict, "compatibility=0.7"];
+        var port = Assert.Single(SecurityProfile.Ports(Of(lines)), it => it.Name == "SQL");
+        Assert.True(port is { UsesTls: true, RequiresLogin: true });
+        string[] weakenings = ["sql.tls.enable=false", "listener.name.https.ssl.client.auth=required"];
+        foreach (var weaker in weakenings.Select(line => Of([.. lines, line])))
+        {
+            Assert.Null(weaker.SqlPort);
+            Assert.Contains(weaker.Notices, it => it.StartsWith("The SQL port stays closed", StringComparison.Ordinal));
+        }
+    }
+
     [Fact]
     public void WhatCannotBeSeenIsNotMet()
     {

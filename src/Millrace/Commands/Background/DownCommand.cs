@@ -19,6 +19,7 @@ internal static class DownCommand
 
     private static async Task<int> RunAsync(BackgroundFiles files)
     {
+        var wasRunning = files.ReadState()?.Process.IsRunning() == true;
         var code = await StopServerAsync(files);
         var state = files.ReadState();
         if (state?.Process.IsRunning() == true)
@@ -33,7 +34,7 @@ internal static class DownCommand
         }
 
         if (state is { Slots.Count: > 0 })
-            WriteSlots(state.Slots);
+            WriteSlots(state.Slots, wasRunning);
         return code;
     }
 
@@ -66,9 +67,11 @@ internal static class DownCommand
         return ExitCode.Success;
     }
 
-    private static void WriteSlots(IReadOnlyList<RetainedSlot> slots)
+    private static void WriteSlots(IReadOnlyList<RetainedSlot> slots, bool areCurrent)
     {
-        Console.WriteLine("PostgreSQL now retains WAL for these replication slots, which can fill its disk:");
+        Console.WriteLine(areCurrent
+            ? "PostgreSQL now retains WAL for these replication slots, which can fill its disk:"
+            : "The last server had these replication slots. Until one reads them, PostgreSQL retains their WAL:");
         foreach (var slot in slots)
             Console.WriteLine($"  {slot.Name} in {slot.Database}, of connector {slot.Connector}");
         Console.WriteLine("To continue, run 'millrace up' soon. To end for good, run it and delete what "

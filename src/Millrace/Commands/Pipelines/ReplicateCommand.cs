@@ -94,6 +94,8 @@ internal sealed class ReplicateCommand(bool isStream)
         var isDryRun = call.Rest.Value(_dryRun);
         var definition = new DefinitionRequest(request);
         var plan = await definition.SendAsync(call, HttpMethod.Post, $"pipelines?dry_run={isDryRun}");
+        if (!isDryRun && call.Answer.IsText && call.Compatibility.KeepsAdviceForDryRun)
+            plan = plan with { Findings = [.. plan.Findings.Where(finding => !finding.IsOnlyAdvice())] };
         var code = PipelineText.Show(call.Answer, plan, isDryRun);
         if (isDryRun)
             return code;

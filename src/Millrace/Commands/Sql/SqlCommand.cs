@@ -63,7 +63,7 @@ internal static class SqlCommand
                 return lost.Message.StartsWith("No password", StringComparison.Ordinal)
                     ? Failure.Lines("The server needs a login. Give --profile or --client-config.", ExitCode.NotAllowed)
                     : Failure.Lines($"{lost.Message}: {lost.GetBaseException().Message}\n"
-                        + "Start the server with --sql HOST:PORT, and give that address here with --sql.",
+                        + "Start a server with 'millrace up', or with --sql HOST:PORT and give that address here too.",
                         ExitCode.Unreachable);
             }
         });
