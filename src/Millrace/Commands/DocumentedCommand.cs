@@ -9,4 +9,10 @@ namespace Millrace.Commands;
 internal class DocumentedCommand(string name, string description, params string[] examples) : Command(name, description)
 {
     public IReadOnlyList<string> Examples => examples;
+
+    /// <summary>The sections of --help, for a command with many options. The other options follow them.</summary>
+    public List<OptionGroup> OptionGroups { get; } = [];
 }
+
+/// <summary>The options of one subject.</summary>
+internal sealed record OptionGroup(string Title, IReadOnlyList<Option> Options);

@@ -26,8 +26,13 @@ internal sealed class HelpText(HelpAction help) : SynchronousCommandLineAction
     {
         help.MaxWidth = Math.Min(help.MaxWidth, MaxWidth);
         var output = parseResult.InvocationConfiguration.Output;
-        var code = parseResult.CommandResult.Command is RootCommand root
-            ? WriteByTask(root, output) : help.Invoke(parseResult);
+        var code = parseResult.CommandResult.Command switch
+        {
+            RootCommand root => WriteByTask(root, output),
+            DocumentedCommand { OptionGroups.Count: > 0 } grouped =>
+                new GroupedHelp(output, help.MaxWidth).Write(grouped),
+            _ => help.Invoke(parseResult),
+        };
         output.WriteLine("Examples:");
         foreach (var example in Examples(parseResult.CommandResult.Command))
             output.WriteLine($"  {example}");

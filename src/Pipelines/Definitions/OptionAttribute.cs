@@ -12,6 +12,9 @@ internal sealed class OptionAttribute(int place, string description) : Attribute
 
     public string Description => description;
 
+    /// <summary>Its group in help texts.</summary>
+    public OptionSubject Subject { get; init; } = OptionSubject.Other;
+
     /// <summary>With its dashes; null if it follows from the member's name.</summary>
     public string? Name { get; init; }
 
@@ -63,6 +66,21 @@ internal sealed class OptionAttribute(int place, string description) : Attribute
 
     /// <inheritdoc cref="CaptureProperty"/>
     public string? SinkProperty { get; init; }
+}
+
+/// <summary>The groups of options, in the order of help texts.</summary>
+public enum OptionSubject
+{
+    Usual,
+    Selection,
+    Privacy,
+    Target,
+    Topics,
+    Migrations,
+    Source,
+    Speed,
+    Checks,
+    Other,
 }
 
 public enum OptionKind

@@ -42,6 +42,8 @@ public sealed partial class PipelineOption
 
     public string Description => Declared.Description;
 
+    public OptionSubject Subject => Declared.Subject;
+
     /// <summary>Stands for the value in help texts.</summary>
     public string? ValueName => Declared.Value ?? Declared.Choices;
 

@@ -25,47 +25,53 @@ public sealed record PipelineRequest(string? Source = null, string? Target = nul
     /// <summary>The same for the target.</summary>
     public string? TargetPasswordFile { get; init; }
 
-    [Option(30, "Take these names out of --exclude.", Value = TableList, Removes = nameof(Exclude), InSql = true)]
+    [Option(30, "Take these names out of --exclude.", Value = TableList, Removes = nameof(Exclude), InSql = true,
+        Subject = OptionSubject.Selection)]
     public IReadOnlyList<string> Include { get; init; } = [];
 
-    [Option(32, "Take these names out of --mask.", Value = ColumnList, Removes = nameof(Mask), InSql = true)]
+    [Option(32, "Take these names out of --mask.", Value = ColumnList, Removes = nameof(Mask), InSql = true,
+        Subject = OptionSubject.Privacy)]
     public IReadOnlyList<string> Unmask { get; init; } = [];
 
     [Option(32, "Take this column's rule out of --pseudonym.", Value = "TABLE.COLUMN", Kind = OptionKind.Texts,
-        Removes = nameof(Pseudonym), NeedsTarget = true)]
+        Removes = nameof(Pseudonym), NeedsTarget = true, Subject = OptionSubject.Privacy)]
     public IReadOnlyList<string> RemovePseudonym { get; init; } = [];
 
     [Option(32, "Take these names out of --allow-columns. An empty list allows all columns.",
-        Value = ColumnList, Removes = nameof(AllowColumns), NeedsTarget = true)]
+        Value = ColumnList, Removes = nameof(AllowColumns), NeedsTarget = true, Subject = OptionSubject.Privacy)]
     public IReadOnlyList<string> DisallowColumns { get; init; } = [];
 
-    [Option(32, "Take these names out of --lock.", Value = ColumnList, Removes = nameof(Lock))]
+    [Option(32, "Take these names out of --lock.", Value = ColumnList, Removes = nameof(Lock),
+        Subject = OptionSubject.Privacy)]
     public IReadOnlyList<string> Unlock { get; init; } = [];
 
     [Option(31, "Take these names out of --exclude-columns.",
-        Value = ColumnList, Removes = nameof(ExcludeColumns), InSql = true)]
+        Value = ColumnList, Removes = nameof(ExcludeColumns), InSql = true, Subject = OptionSubject.Selection)]
     public IReadOnlyList<string> IncludeColumns { get; init; } = [];
 
-    [Option(33, "Take these names out of --accept.", Value = FindingList, Removes = nameof(Accept), InSql = true)]
+    [Option(33, "Take these names out of --accept.", Value = FindingList, Removes = nameof(Accept), InSql = true,
+        Subject = OptionSubject.Checks)]
     public IReadOnlyList<string> Unaccept { get; init; } = [];
 
     [Option(5, "Copy only these rows of a table, such as \"orders:shop IN (1, 2) AND paid\". TABLE: alone copies all "
-        + "again.", Value = "TABLE:CONDITION", Kind = OptionKind.Texts, InSql = true, NeedsTarget = true)]
+        + "again.", Value = "TABLE:CONDITION", Kind = OptionKind.Texts, InSql = true, NeedsTarget = true,
+        Subject = OptionSubject.Selection)]
     public IReadOnlyList<string> Where { get; init; } = [];
 
     [Option(6, "Give tables other names in the target. TABLE= alone restores the usual name.",
-        Value = "TABLE=NAME,...", InSql = true, NeedsTarget = true)]
+        Value = "TABLE=NAME,...", InSql = true, NeedsTarget = true, Subject = OptionSubject.Target)]
     public IReadOnlyList<string> Rename { get; init; } = [];
 
     [Option(6, "Keep a table's deleted rows with TABLE=soft-delete, or all its versions with TABLE=history.",
-        Value = "TABLE=MODE,...", NeedsTarget = true)]
+        Value = "TABLE=MODE,...", NeedsTarget = true, Subject = OptionSubject.Target)]
     public IReadOnlyList<string> Mode { get; init; } = [];
 
     [Option(34, "Keep --where, --rename and --mode for tables that the source has renamed.",
-        Value = "OLD=NEW,...", InSql = true, NeedsTarget = true)]
+        Value = "OLD=NEW,...", InSql = true, NeedsTarget = true, Subject = OptionSubject.Target)]
     public IReadOnlyList<string> MoveRules { get; init; } = [];
 
-    [Option(29, "Accept a --source that is another database, whose rows replace the target's.", InSql = true)]
+    [Option(29, "Accept a --source that is another database, whose rows replace the target's.", InSql = true,
+        Subject = OptionSubject.Target)]
     public bool? OverwriteTarget { get; init; }
 
     public override void Check()

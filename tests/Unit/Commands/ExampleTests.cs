@@ -49,6 +49,24 @@ public sealed partial class ExampleTests
             $"{help}".Split('\n'), line => line.StartsWith($"  {command.Name} ", StringComparison.Ordinal)));
     }
 
+    [Theory]
+    [InlineData("replicate")]
+    [InlineData("stream")]
+    [InlineData("pipeline alter")]
+    public void AHelpWithGroupsHasEachOptionOnceAndTheUsualOnesFirst(string words)
+    {
+        var (parsed, help) = (Program.Root().Parse($"{words} --help"), new StringWriter());
+        parsed.Invoke(new InvocationConfiguration { Output = help });
+
+        Assert.Contains($"Usage:\n  millrace {words} <", $"{help}", StringComparison.Ordinal);
+        var sections = $"{help}".Split("\n\n").SkipWhile(it => !it.StartsWith("Arguments:", StringComparison.Ordinal));
+        var labels = sections.Skip(1).Select(it => OptionLabel().Matches(it).Select(label => label.Value)).ToList();
+        Assert.Subset(labels[0].ToHashSet(), new HashSet<string> { "--dry-run", "--tables", "--exclude" });
+        Assert.InRange(labels[0].Count(), 3, 8);
+        Assert.Equal(parsed.CommandResult.Command.Options.Where(it => !it.Hidden).Select(it => it.Name).Order(),
+            labels.SelectMany(it => it).Order());
+    }
+
     /// <summary>There are two ways to type it.</summary>
     [Theory]
     [InlineData("topic")]
@@ -74,4 +92,7 @@ public sealed partial class ExampleTests
     /// <summary>Between blanks, or between quotation marks.</summary>
     [GeneratedRegex("""'[^']*'|"[^"]*"|[^ ]+""")]
     private static partial Regex Word();
+
+    [GeneratedRegex("(?<=^  (-[a-z], )?)--[a-z-]+", RegexOptions.Multiline)]
+    private static partial Regex OptionLabel();
 }

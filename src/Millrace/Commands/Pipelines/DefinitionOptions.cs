@@ -32,8 +32,13 @@ internal sealed class DefinitionOptions(bool changes = false)
         .Where(member => member.Value is not (null or JsonArray { Count: 0 }))
         .Select(member => KeyValuePair.Create(member.Key, member.Value?.DeepClone())));
 
-    public void AddTo(Command command)
+    /// <summary>Adds the options, and the groups of the command's help. Its own options count as usual.</summary>
+    public void AddTo(DocumentedCommand command)
     {
+        var bySubject = _options.ToLookup(option => option.Declared.Subject, option => option.Parsed);
+        command.OptionGroups.Add(new("Usual options", [.. command.Options, .. bySubject[OptionSubject.Usual]]));
+        command.OptionGroups.AddRange(bySubject.Where(same => same.Key != OptionSubject.Usual)
+            .OrderBy(same => same.Key).Select(same => new OptionGroup(TitleOf(same.Key), [.. same])));
         _options.ForEach(option => command.Add(option.Parsed));
         command.Add(_sourcePassword);
         command.Add(_targetPassword);
@@ -77,6 +82,19 @@ internal sealed class DefinitionOptions(bool changes = false)
         given.PrintNotes();
         return given.Url;
     }
+
+    private static string TitleOf(OptionSubject subject) => subject switch
+    {
+        OptionSubject.Selection => "Tables, columns and rows",
+        OptionSubject.Privacy => "Personal data",
+        OptionSubject.Target => "Names, types and layout in the target",
+        OptionSubject.Topics => "Topics",
+        OptionSubject.Migrations => "Migrations",
+        OptionSubject.Source => "Load and changes in the source",
+        OptionSubject.Speed => "Speed and cost",
+        OptionSubject.Checks => "Comparisons and failures",
+        _ => "Further options",
+    };
 
     private static Bound Bind(PipelineOption declared)
     {

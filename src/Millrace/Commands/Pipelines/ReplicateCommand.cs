@@ -39,7 +39,7 @@ internal sealed class ReplicateCommand(bool isStream)
             "millrace replicate postgresql://app@db1/shop postgresql://loader@db2/shop --data ./data",
             "millrace replicate mysql://app@db1/shop postgresql://loader@db2/shop --exclude 'log_*' --dry-run")
         {
-            _source, _target, _name, _dryRun, _keepRunning,
+            _source, _target, _name, _dryRun,
         };
         return Complete(command);
     }
@@ -54,7 +54,7 @@ internal sealed class ReplicateCommand(bool isStream)
             "millrace stream postgresql://app@db1/shop --data ./data",
             "millrace stream mysql://app@db1/shop --tables orders --events avro --partitions 6")
         {
-            _source, _name, _dryRun, _keepRunning,
+            _source, _name, _dryRun,
         };
         return Complete(command);
     }
@@ -63,6 +63,7 @@ internal sealed class ReplicateCommand(bool isStream)
     {
         _definition.AddTo(command);
         _server.AddTo(command);
+        command.Add(_keepRunning);
         command.SetAction((result, _) => Failure.RunAsync(() => RunAsync(result)));
         return command;
     }
