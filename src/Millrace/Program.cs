@@ -18,6 +18,7 @@ using Millrace.Commands.Restore;
 using Millrace.Commands.Security;
 using Millrace.Commands.Server;
 using Millrace.Commands.Sql;
+using Millrace.Commands.Status;
 using Millrace.Commands.Subjects;
 using Millrace.Commands.Topics;
 using Millrace.Commands.Verify;
@@ -150,6 +151,7 @@ public static class Program
         "transaction" => TransactionCommand.Create(),
         "security" => SecurityCommand.Create(),
         "doctor" => DoctorCommand.Create(),
+        "status" => StatusCommand.Create(),
         "verify" => VerifyCommand.Create(Terminal.OpenOutput),
         "cdc" => CdcCommand.Create(),
         "connect" => WorkerCommand.Create(),

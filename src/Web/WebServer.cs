@@ -16,6 +16,7 @@ using Millrace.Web.Feeds;
 using Millrace.Web.Manifests;
 using Millrace.Web.Metrics;
 using Millrace.Web.Rest;
+using Millrace.Web.Sql;
 using Millrace.Web.Subjects;
 using Millrace.Web.Tracing;
 using Millrace.Web.Ui;
@@ -92,11 +93,17 @@ public sealed class WebServer : IAsyncDisposable
             SqlReaderOf = console.Sql.ReaderOfAsync,
             SqlSources = console.Sql.SourcesAsync,
             Health = () => console.Sql.Health.Read(Caller.Current),
+            Objects = async aborted =>
+            {
+                await console.Sql.LoadCatalogAsync(aborted);
+                return console.Sql.Health.ReadObjects(Caller.Current);
+            },
         };
         MapRoutes(application, connectors, worker, () => node.Clients);
         var feeds = new FeedRoutes(new KafkaClients(caller => console.ClusterOf(caller, gate.Security)), console.Sql);
         feeds.Map(application);
         application.Lifetime.ApplicationStopped.Register(feeds.Dispose);
+        VerifyRoute.Map(application, console.Sql);
         var manifests = new ManifestRoutes(node, connectors, console.Sql,
             caller => console.ClusterOf(caller, gate.Security), console.Registry.Settings.Topic);
         manifests.Map(application);

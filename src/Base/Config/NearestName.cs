@@ -6,6 +6,8 @@ public static class NearestName
     /// <summary>Bounds the quadratic cost for a name that a client sends.</summary>
     private const int MaxLength = 200;
 
+    private const int ShortLength = 4, MaxSuggestions = 3;
+
     /// <summary>
     /// The first known name with the smallest edit distance, ignoring case; null if that distance exceeds
     /// <paramref name="changes"/>.
@@ -18,6 +20,27 @@ public static class NearestName
         return known.Where(each => Math.Abs(each.Length - name.Length) <= changes)
             .Select(each => (Name: each, Distance: Distance(each.ToLowerInvariant(), lower)))
             .Where(each => each.Distance <= changes).OrderBy(each => each.Distance).FirstOrDefault().Name;
+    }
+
+    /// <summary>
+    /// The sentence " Did you mean ...?" for the name of an object that does not exist; empty if no known name is
+    /// similar. A name also stands for those that end with it after a dot, as a table's does for its topic.
+    /// </summary>
+    public static string Hint(string name, IEnumerable<string> known)
+    {
+        var names = known.Distinct().Order(StringComparer.Ordinal).ToList();
+        if (names.Contains(name))
+            return "";
+        var changes = name.Length < ShortLength ? 1 : Math.Max(2, name.Length / 8);
+        var similar = Ending(name);
+        if (similar.Count == 0 && Of(name, names, changes) is { } nearest)
+            similar = [nearest];
+        if (similar.Count == 0 && Of(name, names.Select(it => it.Split('.')[^1]), changes) is { } last)
+            similar = Ending(last);
+        return similar.Count == 0 ? "" : $" Did you mean {string.Join(" or ", similar.Take(MaxSuggestions))}?";
+
+        List<string> Ending(string end) =>
+            names.FindAll(it => it.EndsWith($".{end}", StringComparison.OrdinalIgnoreCase));
     }
 
     /// <summary>Levenshtein's distance.</summary>

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Millrace.Admin;
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Commands.Answers;
 using Millrace.Commands.Options;
@@ -37,8 +38,17 @@ internal sealed class ClusterCommand(string name, string description, params str
             cluster.Schemas.Own = registry.Open;
             foreach (var warning in Options.Contains(ClusterOptions.SchemaRegistry) ? cluster.Schemas.Warnings() : [])
                 await Console.Error.WriteLineAsync(TerminalText.Line(warning));
-            return await work(new ClusterRun(
-                arguments, cluster, new Answer(arguments.GetValue(output), Console.Out), cancelled));
+            var run = new ClusterRun(arguments, cluster, new Answer(arguments.GetValue(output), Console.Out), cancelled);
+            try
+            {
+                return await work(run);
+            }
+            catch (ClusterException unknown) when (unknown is { Subject: not null, Refusal: null })
+            {
+                if (await run.HintAsync(unknown) is not [_, ..] hint)
+                    throw;
+                throw new ClusterException(unknown.Code, $"{unknown.Message.TrimEnd('.')}.{hint}", unknown);
+            }
         }));
         return this;
     }
@@ -91,6 +101,25 @@ internal sealed record ClusterRun(
         {
             if (done.Count > 0)
                 Answer.Did(done);
+        }
+    }
+
+    /// <summary>Suggests the topic or group that the user may have meant; empty for other errors.</summary>
+    public async Task<string> HintAsync(ClusterException error)
+    {
+        try
+        {
+            var known = error.Code switch
+            {
+                ErrorCode.UnknownTopicOrPartition => (await Cluster.Topics.ListAsync(Cancelled)).Select(it => it.Name),
+                ErrorCode.GroupIdNotFound => (await Cluster.Groups.ListAsync(Cancelled)).Select(it => it.Id),
+                _ => [],
+            };
+            return NearestName.Hint(error.Subject?.Split(", ")[0] ?? "", known);
+        }
+        catch (ClusterException)
+        {
+            return ""; // The first error is the one to report.
         }
     }
 

@@ -6,12 +6,13 @@ internal sealed record CommandGroup(string Title, IReadOnlyList<string> Names)
     /// <summary>Every command, in the order of --help: the usual ones come first.</summary>
     public static IReadOnlyList<CommandGroup> All =>
     [
+        new("First steps", ["replicate", "stream", "sql", "status", "verify"]),
         new("Start", ["demo", "playground", "server"]),
-        new("Copy and query a database", ["replicate", "stream", "pipeline", "trace", "erase", "sql"]),
+        new("Manage a copy", ["pipeline", "trace", "erase"]),
         new("Read and write topics", ["topic", "produce", "consume", "group", "schema", "transaction"]),
         new("Run connectors", ["connector", "cdc", "connect"]),
         new("Keep the setup in a file", ["export", "plan", "apply"]),
-        new("Operate", ["doctor", "verify", "cluster", "config", "backup", "restore", "log", "bench"]),
+        new("Operate", ["doctor", "cluster", "config", "backup", "restore", "log", "bench"]),
         new("Secure", ["security", "user", "acl", "quota", "audit"]),
         new("Other", ["completion", "version"]),
     ];

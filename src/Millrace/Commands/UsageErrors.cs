@@ -16,6 +16,10 @@ internal static partial class UsageErrors
             return $"There is no option {NameOf(mistyped)}. If it is a name, write -- before it.";
         if (parsed.Errors.Count == 0)
             return null;
+        if (arguments is ["verify", var word, ..] && parsed.CommandResult is { Tokens: [], Command.Name: var typed }
+            && typed == word && parsed.UnmatchedTokens.Count == 0)
+            return $"{parsed.Errors[0].Message} For a pipeline of that name, run 'millrace verify pipeline/{word}', "
+                + "and likewise for a stream, source, view or connector.";
         var isLeaf = parsed.CommandResult.Command.Subcommands.Count == 0;
         var mayHaveSecret = arguments is ["user", _, _, ..] || arguments.Any(ArgumentSecrets.NamesSecret);
         if (parsed.UnmatchedTokens is [var first, ..] && (isLeaf || mayHaveSecret || parsed.UnmatchedTokens.Count > 1))

@@ -123,6 +123,7 @@ internal sealed class TargetCursor(
             StoredPosition = hasPassed ? stored : null,
             CutoverId = parts.Cutover?.Id,
             IsCutoverStored = State.CutoverId is not null,
+            IsStandby = parts.Cutover?.Stage == CutoverStage.Standby,
             CurrentAtMs = isWhole && durable is { CurrentAtMs: > 0 } ? durable.CurrentAtMs : report.CurrentAtMs,
             EvidenceAtMs = Math.Max(report.EvidenceAtMs, Position.CurrentAtMs >= _beganAtMs ? Position.CurrentAtMs : 0),
         });

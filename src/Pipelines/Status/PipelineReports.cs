@@ -50,6 +50,7 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
                 UrlOf(PipelineSettings.ToProperty), source.Name)
             {
                 IsHealthy = problem is null && state is not (Retrying or Failed),
+                IsCutOver = Run is { IsCutoverStored: true, IsStandby: false },
                 Problem = problem,
                 Waiting = (state == Paused && OutlastsPause ? PauseWait : null)
                     ?? source.Findings.FirstOrDefault(it => it.Name == "source_wait")?.Problem ?? Run.Waiting

@@ -21,6 +21,9 @@ public sealed record PipelineStatus(string Name, string State, string Source, st
     /// </summary>
     public bool IsHealthy { get; init; }
 
+    /// <summary>Whether a cutover has handed the target to the application. The state does not say that.</summary>
+    public bool IsCutOver { get; init; }
+
     /// <summary>The time since the target was last known to be current. Only older servers give null.</summary>
     public double? LagSeconds { get; init; }
 

@@ -81,6 +81,9 @@ internal sealed record RunReport
     /// <summary>Whether the target's own state says that it has had a cutover.</summary>
     public bool IsCutoverStored { get; init; }
 
+    /// <summary>Whether that cutover is the opposite pipeline's, for which this one only waits.</summary>
+    public bool IsStandby { get; init; }
+
     /// <summary>The <see cref="RowChoices.Digest"/> of the target's own state.</summary>
     public string? Choices { get; init; }
 

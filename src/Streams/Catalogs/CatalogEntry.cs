@@ -170,6 +170,9 @@ public sealed record CatalogEntry(
     /// <summary>The wrong results of a source's pipeline, or those that a view had when it was paused.</summary>
     public IReadOnlyList<SqlFinding>? Findings { get; init; }
 
+    /// <summary>For a source or its view, what VERIFY has shown; null if it has not run.</summary>
+    public StoredVerdict? Verdict { get; init; }
+
     /// <summary>For a source, its last erasure. Each node deletes the local files that it has from before.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long Erasure { get; init; }
@@ -273,6 +276,13 @@ public sealed record CatalogEntry(
     private string BindingsText() => string.Concat((Bindings ?? new Dictionary<string, string>())
         .Where(it => it.Value != Name && it.Value != FirstName)
         .Select(it => $"\n/* {InComment(it.Key)} is {InComment(it.Value)} */"));
+}
+
+/// <param name="At">The beginning of the last comparison.</param>
+/// <param name="EqualAt">The beginning of the last one that has found no difference.</param>
+public sealed record StoredVerdict(DateTimeOffset At, DateTimeOffset? EqualAt)
+{
+    internal bool Differs => EqualAt != At;
 }
 
 public sealed record StoredColumn(string Name, string Type, bool IsKey);

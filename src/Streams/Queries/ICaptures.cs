@@ -24,6 +24,8 @@ public interface ICaptures
 
     /// <exception cref="Values.SqlException">The database cannot be reached.</exception>
     internal Task<ISourceDatabase> OpenDatabaseAsync(CatalogEntry source, CancellationToken cancellation);
+
+    internal Task<ISourceRows> OpenRowsAsync(CatalogEntry source, CancellationToken cancellation);
 }
 
 /// <summary>What a statement needs of a source.</summary>

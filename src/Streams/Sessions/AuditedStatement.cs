@@ -27,6 +27,7 @@ public sealed record AuditedStatement(string Action, string Name, bool ChangesCa
         InsertStatement it => new("INSERT", $"{it.Target}", it.IsContinuous),
         ImportViews it => new("IMPORT VIEW", string.Join(", ", it.Views), true),
         VerifyView it => new("VERIFY VIEW", $"{it.Name}", false),
+        VerifySource it => new("VERIFY SOURCE", $"{it.Name}", false),
         TestStatement => new("TEST", "", false),
         ExportView it => new("EXPORT VIEW", $"{it.Name}", false),
         DescribeStatement it => new("DESCRIBE", $"{it.Name}", false),

@@ -87,6 +87,7 @@ internal sealed class HiddenObjects(SessionContext session)
         AlterView it => it.Name,
         ExportView it => it.Name,
         AlterSource it => it.Name,
+        VerifySource it => it.Name,
         CreateIndex it => it.View,
         CreateConnector it => it.From,
         CreateView { OrReplace: true } it => it.Name,

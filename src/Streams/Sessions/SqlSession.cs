@@ -119,6 +119,7 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
                 TestStatement it => await new TestStatements(_session).TestAsync(it, catalog, context, cancellation),
                 ImportViews it => await new ImportStatements(_session, it).ImportAsync(cancellation),
                 VerifyView it => await new VerifyStatements(_session, it).VerifyAsync(catalog, cancellation),
+                VerifySource it => await new VerifySourceStatements(_session, it).VerifyAsync(catalog, cancellation),
                 CreateStatement it => await new CreateStatements(_session).CreateAsync(it, cancellation),
                 DropStatement it => await new DropStatements(_session).DropAsync(it, cancellation),
                 CreateSchema it => await new SchemaStatements(_session).CreateAsync(it, cancellation),

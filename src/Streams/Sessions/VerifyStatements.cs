@@ -13,6 +13,12 @@ namespace Millrace.Streams.Sessions;
 /// <summary>VERIFY VIEW: compares a view's stored rows with its query in the database, at one source commit.</summary>
 internal sealed class VerifyStatements(SessionContext session, VerifyView statement)
 {
+    public const string NoMoment =
+        "its tables keep changing, and the source could not stop at the database's snapshot";
+
+    public const string NoMomentHint = "Try again when the source is not behind and the database has no long "
+        + "transaction. In a cluster, use the node that SHOW QUERIES names.";
+
     private const int MaxAttempts = 3, MaxShown = 20, FetchedRows = 200;
 
     public async Task<SqlResult> VerifyAsync(Catalog catalog, CancellationToken cancellation)
@@ -32,6 +38,7 @@ internal sealed class VerifyStatements(SessionContext session, VerifyView statem
         var view = new VerifiedView(present, present.Entries[entry.Name]);
         RequireTrustedText(view, catalog.Entries[source]);
 
+        var beganAt = session.Engine.Host.Time.GetUtcNow();
         using var moment = await BeginAsync(database, [.. view.Tables.Union(stored.Tables)], cancellation);
         RequireCurrent(moment.Relations.GetValueOrDefault(entry.StoreId), catalog.FingerprintOf(entry));
         using var store = session.Engine.Host.TemporaryStore();
@@ -52,7 +59,11 @@ internal sealed class VerifyStatements(SessionContext session, VerifyView statem
         {
             throw Undecided(e.Message);
         }
-        Report(comparison, view, count);
+        var difference = DifferenceOf(comparison, view, count);
+        await Verdicts.StoreAsync(session, entry, beganAt, isEqual: difference is null, cancellation);
+        if (difference is not null)
+            throw new SqlException(SqlState.AssertFailure, $"\"{statement.Name}\" differs: {difference}");
+        session.Inform($"\"{statement.Name}\" equals its query in the database, with {count} row(s)");
         return new SqlResult("VERIFY VIEW");
     }
 
@@ -118,9 +129,7 @@ internal sealed class VerifyStatements(SessionContext session, VerifyView statem
             if (await database.BeginAsync(tables, cancellation) is { } moment)
                 return moment;
         }
-        throw Undecided("its tables keep changing, and the source could not stop at the database's snapshot",
-            "Try again when the source is not behind and the database has no long transaction. In a cluster, use the "
-            + "node that SHOW QUERIES names.");
+        throw Undecided(NoMoment, NoMomentHint);
     }
 
     private void RequireCurrent(StoredRelation? stored, string fingerprint)
@@ -142,24 +151,16 @@ internal sealed class VerifyStatements(SessionContext session, VerifyView statem
             cancellation);
     }
 
-    private void Report(RowComparison comparison, VerifiedView view, long count)
+    /// <summary>Returns null if the rows are equal.</summary>
+    private string? DifferenceOf(RowComparison comparison, VerifiedView view, long count)
     {
-        var extra = 0L;
-        var missing = 0L;
-        foreach (var (row, copies) in comparison.Differences())
-        {
-            if (extra + missing < MaxShown)
-                session.Notice($"only {(copies > 0 ? "here" : "in the database")}: ({comparison.Describe(row)})");
-            extra += Math.Max(0, copies);
-            missing += Math.Max(0, -copies);
-        }
-        var difference = $"{extra} of its {count} row(s) are not in the database's result, and it lacks {missing}";
+        var (extra, missing) = comparison.Count(MaxShown, session.Notice);
         if (extra + missing == 0)
-            session.Inform($"\"{statement.Name}\" equals its query in the database, with {count} row(s)");
-        else if (view.Doubts().ToList() is [_, ..] doubts)
-            throw Undecided(difference, $"Both results may be right, because {string.Join(", and ", doubts)}.");
-        else
-            throw new SqlException(SqlState.AssertFailure, $"\"{statement.Name}\" differs: {difference}");
+            return null;
+        var difference = $"{extra} of its {count} row(s) are not in the database's result, and it lacks {missing}";
+        return view.Doubts().ToList() is [_, ..] doubts
+            ? throw Undecided(difference, $"Both results may be right, because {string.Join(", and ", doubts)}.")
+            : difference;
     }
 
     private SqlException Undecided(string reason, string? hint = null) =>

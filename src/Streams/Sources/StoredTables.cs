@@ -35,8 +35,7 @@ internal sealed class StoredTables
     public StoredTables(SourceStore store)
     {
         _store = store;
-        _tables = store.Last.Notes.Where(note => note.Key.StartsWith(NotePrefix, StringComparison.Ordinal))
-            .Select(note => JsonSerializer.Deserialize<Table>(note.Value)!).ToDictionary(it => it.Definition.FullName);
+        _tables = TablesIn(store.Last).ToDictionary(it => it.Definition.FullName);
         Definitions = _tables.ToImmutableDictionary(it => it.Key, it => it.Value.Definition);
     }
 
@@ -45,6 +44,10 @@ internal sealed class StoredTables
 
     /// <summary>The names of the rows that have got a definition in the open epoch.</summary>
     public HashSet<string> Redefined { get; } = [];
+
+    /// <summary>The definitions of a moment's tables, by the names of their rows.</summary>
+    public static Dictionary<string, CapturedTable> DefinitionsIn(Moment moment) =>
+        TablesIn(moment).ToDictionary(it => it.Rows, it => it.Definition);
 
     /// <summary>Whether a copy's rows can be compared with the table's, so that only the difference is logged.
     /// </summary>
@@ -105,6 +108,10 @@ internal sealed class StoredTables
         foreach (var name in stored.Select(it => it.Key).Except(ids).Except(_tables.Values.Select(it => it.Rows)))
             _store.Drop(name);
     }
+
+    private static IEnumerable<Table> TablesIn(Moment moment) => moment.Notes
+        .Where(note => note.Key.StartsWith(NotePrefix, StringComparison.Ordinal))
+        .Select(note => JsonSerializer.Deserialize<Table>(note.Value)!);
 
     private static bool Holds(StoredRelation rows, string? name, Column column) =>
         rows.Columns.Any(it => it.Name == name && it.Form == StoredField.FormOf(column.Type));

@@ -5,6 +5,8 @@ public sealed record ImportViews(IReadOnlyList<Name> Views, Name Source, IReadOn
 
 public sealed record VerifyView(Name Name) : Statement;
 
+public sealed record VerifySource(Name Name) : Statement;
+
 public sealed partial class Parser
 {
     private ImportViews ParseImport()
@@ -16,8 +18,10 @@ public sealed partial class Parser
         return new ImportViews(views, ParseName(), ParseWith());
     }
 
-    private VerifyView ParseVerify()
+    private Statement ParseVerify()
     {
+        if (Accept("source"))
+            return new VerifySource(ParseName());
         Accept("materialized");
         Expect("view");
         return new VerifyView(ParseRelationName());

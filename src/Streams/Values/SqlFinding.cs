@@ -17,6 +17,7 @@ public sealed record SqlFinding(string Name, string Problem, string Cure)
     public const string ScriptOutdated = "script_outdated", JobStalled = "job_stalled";
     public const string CollationMissing = "collation_missing", CollationVersion = "collation_version";
     public const string CollationDiffers = "collation_differs", SettingsIgnored = "settings_ignored";
+    public const string RowsDiffer = "rows_differ";
 
     /// <summary>The full name of the one table of a source that it concerns; null for the whole object.</summary>
     public string? Table { get; init; }

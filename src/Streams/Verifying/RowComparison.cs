@@ -25,6 +25,21 @@ internal sealed class RowComparison(IReadOnlyList<Column> columns, StateTable su
         surplus.Add(_row.Span, copies);
     }
 
+    /// <summary>Counts the rows that only this side has, and those that it lacks.</summary>
+    /// <param name="show">Gets a line for each of the first ones.</param>
+    public (long Extra, long Missing) Count(int maxShown, Action<string> show)
+    {
+        var (extra, missing) = (0L, 0L);
+        foreach (var (row, copies) in Differences())
+        {
+            if (extra + missing < maxShown)
+                show($"only {(copies > 0 ? "here" : "in the database")}: ({Describe(row)})");
+            extra += Math.Max(0, copies);
+            missing += Math.Max(0, -copies);
+        }
+        return (extra, missing);
+    }
+
     /// <summary>The rows of which one side has more copies, in the order of their values.</summary>
     public IEnumerable<(Datum[] Row, long Copies)> Differences()
     {

@@ -74,6 +74,7 @@ public static class RouteTable
         ("POST", "/connectors/{name}/verify", OnConnector(Read)),
         ("POST", "/connectors/{name}/replay", OnConnector(Alter)),
         ("GET", "/findings", LoggedIn), // It has only the objects that the caller may describe.
+        ("GET", "/status", LoggedIn), // The same.
         ("GET", "/pipelines", LoggedIn),
         ("POST", "/pipelines", LoggedIn),
         ("GET", "/pipelines/{name}", OnConnector(DescribeConfigs)), // A pipeline has the name of its sink.
@@ -124,6 +125,7 @@ public static class RouteTable
         ("GET", "/views/{name}/rows", LoggedIn),
         ("GET", "/views/{name}/events", LoggedIn),
         ("POST", "/sql", LoggedIn),
+        ("POST", "/sql/verify", LoggedIn),
     ];
 
     /// <summary>The pages get their data from the broker as the logged-in user, so most need no rule of their own.

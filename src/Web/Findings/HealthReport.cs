@@ -18,6 +18,9 @@ internal sealed class HealthReport(IReadOnlyList<WrongResult> results, IReadOnly
 
     public IEnumerable<WrongResult> Of(string kind, string name) => _byObject[new ObjectId(kind, name)];
 
+    /// <summary>How far the views that write a topic are behind.</summary>
+    public double LagOf(string topic) => Math.Round(lags.GetValueOrDefault(topic), 1);
+
     /// <summary>A pipeline's sink has the results of its pipeline.</summary>
     public IEnumerable<WrongResult> Of(ConnectorReport connector) =>
         Of(ObjectId.Connector, connector.Name).Concat(Of(ObjectId.Pipeline, connector.Name));

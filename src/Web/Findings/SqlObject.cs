@@ -35,4 +35,17 @@ internal sealed record SqlObject(ObjectId Id)
 
     /// <summary>The topics whose records its findings may quote.</summary>
     public IReadOnlyList<string> QuotedTopics { get; init; } = [];
+
+    /// <summary>The source that stores a table or a view; null for one over topics.</summary>
+    public string? Source { get; init; }
+
+    /// <summary>Null for a table.</summary>
+    public ObjectProgress? Progress { get; init; }
+
+    /// <summary>The beginning of the last comparison that has shown it equal.</summary>
+    public DateTimeOffset? EqualAt { get; init; }
 }
+
+/// <param name="LagSeconds">How far it is behind its database, or else behind its inputs.</param>
+/// <param name="Stop">Why it stands still; null if it runs, is paused, or has a wrong result that says so.</param>
+internal sealed record ObjectProgress(string State, double? LagSeconds, Finding? Stop);

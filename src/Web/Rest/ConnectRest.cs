@@ -29,7 +29,8 @@ internal static class ConnectRest
         {
             // Just after a start, the answer would be that a stored connector does not exist.
             var path = context.Request.Path;
-            if (path.StartsWithSegments("/connectors") || path.StartsWithSegments("/pipelines") || path == "/findings")
+            if (path.StartsWithSegments("/connectors") || path.StartsWithSegments("/pipelines")
+                || path == "/findings" || path == "/status")
                 await connectors.HasReadStore.WaitAsync(context.RequestAborted);
             if (path.StartsWithSegments("/pipelines"))
                 context.Response.Headers[Compatibility.Header] = connectors.Plugins.Context.Compatibility.Name;
@@ -43,6 +44,8 @@ internal static class ConnectRest
         application.MapRead("/findings", (string? kind, string? name) => Json(health().Results
             .Where(it => (kind ?? it.Object.Kind) == it.Object.Kind && (name ?? it.Object.Name) == it.Object.Name)
             .Select(FindingBody.Of)));
+        application.MapRead("/status", async (CancellationToken aborted) => Json(worker.Objects is { } objects
+            ? await objects(aborted) : new HealthReader(connectors).ReadObjects(caller: null)));
         new ConfigRoutes(connectors).Map(application);
         DataRoutes.Map(application, connectors);
         DeliveryRoutes.Map(application, connectors);

@@ -23,6 +23,9 @@ public sealed record WorkerInfo(Func<string?> ClusterId, Func<string?> WhyNotRea
 
     /// <summary>Returns what the request's caller may see; null if only the routes' own connectors count.</summary>
     internal Func<HealthReport>? Health { get; init; }
+
+    /// <summary>The same for the list of a user's objects.</summary>
+    internal Func<CancellationToken, Task<List<ObjectStatus>>>? Objects { get; init; }
 }
 
 /// <summary>A part of the log that has a level of its own.</summary>

@@ -65,11 +65,15 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
             var fed = FedSource.In(engine().Catalog.Current, source) ?? throw Versions.Closed();
             var capture = await connectors.ConfigForAsync(source.Connector, fed.Pipeline.Reader, cancellation);
             var session = await connectors.Plugins.SourceOf(capture).OpenCatalogAsync(capture, cancellation);
-            return new SourceDatabase(connectors, capture, session, fed, engine().Sources)
-            {
-                Brake = _brakes.GetValueOrDefault(source.Id),
-                End = EndOf(source.Connector),
-            };
+            return new SourceDatabase(session, MeetingOf(fed, capture));
+        });
+
+    public Task<ISourceRows> OpenRowsAsync(CatalogEntry source, CancellationToken cancellation) =>
+        TranslatedAsync<ISourceRows>(async () =>
+        {
+            var fed = FedSource.In(engine().Catalog.Current, source) ?? throw Versions.Closed();
+            var capture = await connectors.ConfigForAsync(source.Connector, fed.Pipeline.Reader, cancellation);
+            return new SourceRows(MeetingOf(fed, capture), connectors.Plugins.SourceOf(capture));
         });
 
     /// <inheritdoc cref="FeedSource"/>
@@ -141,6 +145,13 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
             };
         }
     }
+
+    private SourceMeeting MeetingOf(FedSource source, ConnectorConfig capture) =>
+        new(connectors, capture, source, engine().Sources)
+        {
+            Brake = _brakes.GetValueOrDefault(source.Entry.Id),
+            End = EndOf(source.Entry.Connector),
+        };
 
     private LogEnd EndOf(string connector) => _ends.GetOrAdd(connector, _ => new LogEnd(connectors, connector));
 

@@ -22,6 +22,8 @@ internal sealed class SqlObjects(IConnectors connectors, SqlEngine engine)
 
     private readonly Catalog _catalog = engine.Catalog.Current;
 
+    private SqlProgress Progress => field ??= new SqlProgress(connectors, engine, _catalog);
+
     private ILookup<string?, CatalogEntry> TablesBySource => field ??=
         _catalog.Entries.Values.Where(entry => entry.CapturedTable is not null).ToLookup(entry => entry.Input);
 
@@ -58,6 +60,9 @@ internal sealed class SqlObjects(IConnectors connectors, SqlEngine engine)
     private static ObjectId IdOf(Relation relation) =>
         new(relation.Plan is null ? ObjectId.Table : ObjectId.View, relation.Name);
 
+    private static IEnumerable<Finding> DifferenceOf(CatalogEntry entry) =>
+        Verdicts.FindingOf(entry) is { } found ? [AsFinding(found)] : [];
+
     private static Func<string, string> Accepting(string kind, string name) =>
         id => $"ALTER {kind} {name} SET (accept = {SqlText.Quote(id)})";
 
@@ -86,7 +91,7 @@ internal sealed class SqlObjects(IConnectors connectors, SqlEngine engine)
         {
             Findings =
             [
-                .. (source.Findings ?? []).Select(AsFinding), .. setAside,
+                .. (source.Findings ?? []).Select(AsFinding), .. setAside, .. DifferenceOf(source),
                 .. cascades.Select(it => it with { IsWrong = true }),
             ],
             Accepted = ignoresCascades ? [.. AcceptedBy(capture), Cascade] : AcceptedBy(capture),
@@ -95,6 +100,8 @@ internal sealed class SqlObjects(IConnectors connectors, SqlEngine engine)
             Take = finding => HasTableOf(finding) && (report is null || ConcernsJournal(finding, report, connectors))
                 ? finding.With(SourceOptions.Reword(finding.Remedy, source.Name)) : null,
             LagSeconds = Math.Max(0, behindMs) / 1000.0,
+            Progress = Progress.OfSource(source),
+            EqualAt = source.Verdict?.EqualAt,
             Topics = topics,
             QuotedTopics = topics,
         };
@@ -120,6 +127,7 @@ internal sealed class SqlObjects(IConnectors connectors, SqlEngine engine)
                 : [.. topics.Select(it => new ObjectId(ObjectId.Topic, it))],
             Take = finding => source is null || finding.Table is null || finding.Table == entry.CapturedTable
                 ? finding : null,
+            Source = entry.Source,
             Topics = topics,
             QuotedTopics = topics,
         };
@@ -128,10 +136,18 @@ internal sealed class SqlObjects(IConnectors connectors, SqlEngine engine)
     private SqlObject OfView(CatalogEntry entry)
     {
         var view = _catalog.RelationOf(entry);
+        var status = engine.Supervisor.StatusOf(entry);
         return new SqlObject(new(ObjectId.View, entry.Name))
         {
-            Findings = [.. ObjectFindings.OfView(entry, _catalog, engine.Supervisor.StatusOf(entry))
-                .Select(it => AsFinding(it) with { IsAccepted = ObjectFindings.IsTolerated(entry, it) })],
+            Findings =
+            [
+                .. ObjectFindings.OfView(entry, _catalog, status)
+                    .Select(it => AsFinding(it) with { IsAccepted = ObjectFindings.IsTolerated(entry, it) }),
+                .. DifferenceOf(entry),
+            ],
+            Source = entry.Source,
+            Progress = Progress.OfView(entry, status),
+            EqualAt = entry.Verdict?.EqualAt,
             Accepted = entry.Accepted ?? [],
             Accept = Accepting("VIEW", CatalogScript.NameOf(entry)),
             Inputs = [.. view.Plan!.Inputs.Select(InputOf)],

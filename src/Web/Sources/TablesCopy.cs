@@ -47,10 +47,7 @@ internal sealed class TablesCopy(CopyOrder order, Dictionary<ViewTable, Captured
         {
             foreach (var read in events)
             {
-                if (values.CopiedRowOf(read) is { } fields
-                    && decoder.DecodeCopied(fields, hasKey: read.Row is { Key.IsEmpty: false }) is { } copied)
-                    copy.Rows.Add(copied);
-                else if (decoder.Decode(read, values) is RowChanged { After: { } row })
+                if (decoder.DecodeCopied(read, values) is { } row)
                     copy.Rows.Add(row);
             }
             count += events.Count;

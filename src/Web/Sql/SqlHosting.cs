@@ -133,6 +133,10 @@ public sealed class SqlHosting(
         return _engine?.DisposeAsync() ?? ValueTask.CompletedTask;
     }
 
+    /// <summary>Waits until <see cref="Health"/> knows SQL's objects, which it does not just after a start.</summary>
+    internal Task LoadCatalogAsync(CancellationToken cancellation) =>
+        node.HasTopic(CatalogTopic.Name) ? LoadEngineCatalogAsync(cancellation) : Task.CompletedTask;
+
     internal Task<List<SqlTables>> SourcesAsync(CancellationToken cancellation) =>
         node.HasTopic(CatalogTopic.Name) ? SqlForecast.SourcesAsync(connectors, Engine, cancellation)
         : Task.FromResult(new List<SqlTables>());
@@ -193,6 +197,13 @@ public sealed class SqlHosting(
         _timer?.Dispose();
         lock (_lock)
             _ = _isStopped ? null : Engine;
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private async Task LoadEngineCatalogAsync(CancellationToken cancellation)
+    {
+        if (!Engine.Catalog.IsLoaded)
+            await Engine.Catalog.RefreshAsync(cancellation);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]

@@ -43,6 +43,9 @@ public sealed record ConsoleSource(string BootstrapServers, IConnectors Connecto
     /// <summary>The wrong results that a user may see now.</summary>
     internal HealthReport HealthOf(Caller caller) => Sql.Health.Read(caller);
 
+    /// <summary>The list that GET /status returns to that user.</summary>
+    internal List<ObjectStatus> ObjectsOf(Caller caller) => Sql.Health.ReadObjects(caller);
+
     /// <summary>Opens a client that acts as the caller.</summary>
     internal KafkaCluster ClusterOf(Caller caller, HttpSecurity security) =>
         new(BootstrapServers, SchemaRegistry.Concat(security.ClientPropertiesOf(caller)).ToDictionary())

@@ -44,7 +44,8 @@ public sealed partial class ExampleTests
         var (root, help) = (Program.Root(), new StringWriter());
         root.Parse("--help").Invoke(new InvocationConfiguration { Output = help });
 
-        Assert.Contains("Copy and query a database:\n  replicate ", $"{help}", StringComparison.Ordinal);
+        var first = $"{help}".Split("\n\n")[2].Split('\n').Select(line => line.Trim().Split(' ')[0]).ToHashSet();
+        Assert.Subset(first, new HashSet<string> { "First", "replicate", "stream", "sql", "status", "verify" });
         Assert.All(root.Subcommands, command => Assert.Single(
             $"{help}".Split('\n'), line => line.StartsWith($"  {command.Name} ", StringComparison.Ordinal)));
     }

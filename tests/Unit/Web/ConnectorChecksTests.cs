@@ -1,6 +1,6 @@
 using Millrace.Connect;
 using Millrace.Connect.Runtime;
-using Millrace.Web.Ui.Overview;
+using Millrace.Web.Findings;
 
 namespace Millrace.Unit.Web;
 
@@ -8,13 +8,13 @@ public sealed class ConnectorChecksTests
 {
     [Fact]
     public void AConnectorThatRunsNeedsNothing() =>
-        Assert.Empty(ConnectorChecks.Run([new ConnectorReport("shop", "RUNNING", null)]));
+        Assert.Empty(Check(new ConnectorReport("shop", "RUNNING", null)));
 
     [Fact]
     public void AFailureIsToldWithItsCure()
     {
         var failed = new ConnectorReport("shop", "FAILED", "wal_level is not 'logical'\n  Fix: ALTER SYSTEM ...");
-        var finding = Assert.Single(ConnectorChecks.Run([failed]));
+        var finding = Assert.Single(Check(failed));
         Assert.Equal("Connector shop has failed: wal_level is not 'logical'", finding.Problem);
         Assert.Equal("ALTER SYSTEM ...", finding.Cure);
     }
@@ -26,7 +26,7 @@ public sealed class ConnectorChecksTests
         var task = new TaskReport(1, "FAILED", error.Message) { Failure = ConnectorException.FindingOf(error) };
         var sink = new ConnectorReport("shop", "RUNNING", null) { Type = ConnectorType.Sink };
 
-        var finding = Assert.Single(ConnectorChecks.Run([sink.With([new TaskReport(0, "RUNNING"), task])]));
+        var finding = Assert.Single(Check(sink.With([new TaskReport(0, "RUNNING"), task])));
 
         Assert.Equal($"Connector shop has failed: {error.Problem}", finding.Problem);
         Assert.Equal(RemedyCommand.Resync, Assert.Single(finding.Remedy.Commands).Verb);
@@ -35,7 +35,7 @@ public sealed class ConnectorChecksTests
     [Fact]
     public void APausedConnectorIsToldWithWhatItsSlotKeeps()
     {
-        var finding = Assert.Single(ConnectorChecks.Run([Reading("PAUSED", retained: 3 << 20)]));
+        var finding = Assert.Single(Check(Reading("PAUSED", retained: 3 << 20)));
         Assert.Equal("Connector shop is paused, and its slot shop_slot retains 3.0 MiB of WAL; "
             + "there is no limit, so the database's disk can fill up.", finding.Problem);
         Assert.Contains("pg_drop_replication_slot('shop_slot')", finding.Cure, StringComparison.Ordinal);
@@ -49,14 +49,14 @@ public sealed class ConnectorChecksTests
     [InlineData("PAUSED", 2L << 30, null, Severity.Error)]
     public void MuchWalIsToldWithItsSlot(string state, long retained, long? safe, Severity severity)
     {
-        var finding = ConnectorChecks.Run([Reading(state, retained, safe)]).Last();
+        var finding = Check(Reading(state, retained, safe)).Last();
         Assert.Contains("slot shop_slot retains", finding.Problem, StringComparison.Ordinal);
         Assert.Equal(severity, finding.Severity);
     }
 
     [Fact]
     public void LittleWalOfOneThatRunsIsNothingToTell() =>
-        Assert.Empty(ConnectorChecks.Run([Reading("RUNNING", retained: 20 << 20, safe: 30 << 20)]));
+        Assert.Empty(Check(Reading("RUNNING", retained: 20 << 20, safe: 30 << 20)));
 
     [Fact]
     public void ItIsToldWhyAConnectorIsBehind()
@@ -72,10 +72,13 @@ public sealed class ConnectorChecksTests
         {
             Topics = [new TopicReport("a", null, 0, 12, 100, 30)],
         }), StringComparison.Ordinal);
-        Assert.Empty(ConnectorChecks.Run([behind with { Source = behind.Source! with { LagSeconds = 60 } }]));
+        Assert.Empty(Check(behind with { Source = behind.Source! with { LagSeconds = 60 } }));
 
-        static string Problem(ConnectorReport connector) => Assert.Single(ConnectorChecks.Run([connector])).Problem;
+        static string Problem(ConnectorReport connector) => Assert.Single(Check(connector)).Problem;
     }
+
+    private static IEnumerable<Finding> Check(ConnectorReport connector) =>
+        ConnectorChecks.Risks(connector).Prepend(ConnectorChecks.Failure(connector)).OfType<Finding>();
 
     private static ConnectorReport Reading(string state, long retained, long? safe = null) => new("shop", state, null)
     {

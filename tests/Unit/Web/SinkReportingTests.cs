@@ -1,8 +1,8 @@
 using System.IO.Pipelines;
 using System.Text;
 using Millrace.Connect.Runtime;
+using Millrace.Web.Findings;
 using Millrace.Web.Metrics;
-using Millrace.Web.Ui.Overview;
 
 namespace Millrace.Unit.Web;
 
@@ -34,7 +34,7 @@ public sealed class SinkReportingTests
     [Fact]
     public void TheOverviewReportsLagAndDeadLettersButNoSlot()
     {
-        Assert.Equal(["sink_behind", "sink_dead_letters"], ConnectorChecks.Run([Cache]).Select(found => found.Name));
-        Assert.Empty(ConnectorChecks.Run([Cache with { State = "PAUSED", Tasks = [] }]));
+        Assert.Equal(["sink_behind", "sink_dead_letters"], ConnectorChecks.Risks(Cache).Select(found => found.Name));
+        Assert.Empty(ConnectorChecks.Risks(Cache with { State = "PAUSED", Tasks = [] }));
     }
 }

@@ -1,4 +1,4 @@
-using Millrace.Web.Ui.Parts;
+using Millrace.Web.Formatting;
 
 namespace Millrace.Unit.Web;
 

@@ -47,9 +47,11 @@ internal static class CdcStatusCommand
             var states = new JsonArray();
             foreach (var name in names)
             {
-                var response = await client.GetAsync($"connectors/{Uri.EscapeDataString(name)}/status", cancelled);
+                var path = $"connectors/{Uri.EscapeDataString(name)}/status";
+                var response = await client.GetAsync(path, cancelled);
                 if (!response.IsSuccessStatusCode)
-                    return await ServerHttp.RefusedAsync(response, cancelled);
+                    return await ServerHttp.RefusedAsync(
+                        response, cancelled, await ServerHttp.HintAsync(client, path, cancelled));
                 var status = JsonNode.Parse(await response.Content.ReadAsStringAsync(cancelled))!;
                 if (connector is not null || Text(status["type"]) != "sink")
                     states.Add(WithOneState(status));

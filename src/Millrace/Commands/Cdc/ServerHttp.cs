@@ -5,6 +5,7 @@ using System.Security.Authentication;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Admin;
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Commands.Answers;
 using Millrace.Commands.Options;
@@ -126,11 +127,33 @@ internal static class ServerHttp
         return ExitCode.Unreachable;
     }
 
+    /// <summary>
+    /// What to append to the message that a path was not found: the name of the connector or pipeline that the user may
+    /// have meant. The server's messages stay those of Kafka Connect.
+    /// </summary>
+    public static async Task<string> HintAsync(HttpClient client, string path, CancellationToken cancelled)
+    {
+        if (path.Split('/', '?') is not [("connectors" or "pipelines") and var list, var name, ..])
+            return "";
+        try
+        {
+            var known = JsonNode.Parse(await client.GetStringAsync(list, cancelled)) as JsonArray ?? [];
+            var names = known.Select(it => $"{(it is JsonObject pipeline ? pipeline["name"] : it)}");
+            return NearestName.Hint(Uri.UnescapeDataString(name), names) is [_, ..] hint ? $".{hint}" : "";
+        }
+        catch (Exception e) when (e is HttpRequestException or JsonException)
+        {
+            return "";
+        }
+    }
+
     /// <summary>Prints the server's error message and returns the exit code.</summary>
-    public static async Task<int> RefusedAsync(HttpResponseMessage response, CancellationToken cancelled)
+    /// <param name="hint">Follows the message.</param>
+    public static async Task<int> RefusedAsync(
+        HttpResponseMessage response, CancellationToken cancelled, string hint = "")
     {
         var message = Message(await response.Content.ReadAsStringAsync(cancelled)) ?? $"{response.ReasonPhrase}";
-        return Failure.Lines(message + RemedyFor(response.StatusCode), CodeOf(response.StatusCode));
+        return Failure.Lines(message + hint + RemedyFor(response.StatusCode), CodeOf(response.StatusCode));
     }
 
     public static int CodeOf(HttpStatusCode status) => status switch

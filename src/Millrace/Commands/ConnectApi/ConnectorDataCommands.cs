@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Millrace.Commands.Answers;
 using Millrace.Configuration;
 using Millrace.Connect.Config;
+using Millrace.Pipelines.Verifying;
 
 namespace Millrace.Commands.ConnectApi;
 
@@ -64,19 +65,26 @@ internal static class ConnectorDataCommands
         {
             var query = (call.Value(named) ?? []).Select(it => $"source_connector={Uri.EscapeDataString(it)}")
                 .Concat(call.Value(source) ? ["source=true"] : []);
-            var result = await call.SendAsync(
-                HttpMethod.Post, $"{RestCall.PathOf(call.Value(name)!)}/verify?{string.Join('&', query)}".TrimEnd('?'));
-            call.Answer.Show(result, text =>
-            {
-                if (result["omitted_lines"]!.GetValue<long>() is > 0 and var omitted)
-                    text.WriteLine($"({omitted} earlier lines are omitted)");
-                foreach (var line in result["report"]!.AsArray())
-                    text.WriteLine(TerminalText.Line($"{line}"));
-                if (result["report"]!.AsArray().Count > ShortReportLines)
-                    text.WriteLine($"In all, {result["differences"]} differ or cannot be judged.");
-            });
-            return result["differences"]!.GetValue<long>() == 0 ? ExitCode.Success : ExitCode.Failure;
+            var result = await VerifyAsync(call, call.Value(name)!, query);
+            var verdict = VerdictOf(result);
+            call.Answer.Show(result, text => verdict.Report.ToList().ForEach(text.WriteLine));
+            return verdict.IsEqual ? ExitCode.Success : ExitCode.Failure;
         });
+    }
+
+    /// <param name="query">The request's parameters, each with its value.</param>
+    public static Task<JsonNode> VerifyAsync(RestCall call, string connector, IEnumerable<string> query) =>
+        call.SendAsync(HttpMethod.Post, $"{RestCall.PathOf(connector)}/verify?{string.Join('&', query)}".TrimEnd('?'));
+
+    /// <summary>The result of <see cref="VerifyAsync"/> with its lines for people.</summary>
+    public static PipelineVerdict VerdictOf(JsonNode result)
+    {
+        var lines = result["report"]!.AsArray().Select(line => TerminalText.Line($"{line}")).ToList();
+        if (lines.Count > ShortReportLines)
+            lines.Add($"In all, {result["differences"]} differ or cannot be judged.");
+        if (result["omitted_lines"]!.GetValue<long>() is > 0 and var omitted)
+            lines.Insert(0, $"({omitted} earlier lines are omitted)");
+        return new PipelineVerdict(result["differences"]!.GetValue<long>() == 0, lines);
     }
 
     public static Command DeadLetters()

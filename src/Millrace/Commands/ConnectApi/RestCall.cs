@@ -58,7 +58,8 @@ internal sealed class RestCall(ParseResult parsed, HttpClient client, Answer ans
         using var request = new HttpRequestMessage(method, path);
         request.Content = body is null ? null : JsonContent.Create(body);
         using var response = await client.SendAsync(request, cancelled);
-        return await BodyOfAsync(response);
+        return await BodyOfAsync(response,
+            response.StatusCode == HttpStatusCode.NotFound ? await ServerHttp.HintAsync(client, path, cancelled) : "");
     }
 
     /// <summary>Returns each line of a response as it arrives.</summary>
@@ -78,7 +79,8 @@ internal sealed class RestCall(ParseResult parsed, HttpClient client, Answer ans
         }
     }
 
-    private async Task<JsonNode> BodyOfAsync(HttpResponseMessage response)
+    /// <param name="hint">Follows the message of an error.</param>
+    private async Task<JsonNode> BodyOfAsync(HttpResponseMessage response, string hint = "")
     {
         if (response.Headers.TryGetValues(Compatibility.Header, out var release))
             ServerCompatibility = Compatibility.Find(release.First());
@@ -87,7 +89,7 @@ internal sealed class RestCall(ParseResult parsed, HttpClient client, Answer ans
         if (response.IsSuccessStatusCode && json is not null)
             return json;
         if (!response.IsSuccessStatusCode && json is JsonObject body && body["message"] is { } message)
-            throw RefusalOf(response.StatusCode, $"{message}{ServerHttp.RemedyFor(response.StatusCode)}", body);
+            throw RefusalOf(response.StatusCode, $"{message}{hint}{ServerHttp.RemedyFor(response.StatusCode)}", body);
         throw response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
                 or HttpStatusCode.ServiceUnavailable
             ? new RefusedException(

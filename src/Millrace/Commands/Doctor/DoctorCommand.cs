@@ -36,7 +36,7 @@ internal static class DoctorCommand
             }
 
             List<Finding> findings = [.. await run.Cluster.CheckAsync(looksBack: true, run.Cancelled)];
-            var results = await ResultChecks.RunAsync(run);
+            var results = await ObjectChecks.RunAsync(run);
             findings.AddRange(results ?? []);
             var context = ConnectorContext.OfCommand with { OwnRegistry = _ => run.Cluster.Schemas.Own!() };
             foreach (var given in run.Get(connectors) ?? [])
@@ -52,14 +52,15 @@ internal static class DoctorCommand
             run.Answer.Show(findings, text =>
             {
                 FindingText.Write(text, findings);
-                var skipped = findings.Count(finding => finding.Name == "not_checked");
+                var skipped = findings.Count(finding => finding.Name == "not_checked") + (results is null ? 1 : 0);
                 text.WriteLine(errors > 0 ? $"{errors} to fix."
                     : skipped > 0 ? $"No fault was found, but {skipped} of the checks could not be made."
                     : "Nothing is broken.");
                 if (errors == 0 && run.Get(connectors) is null or [])
-                    text.WriteLine("Connectors were not checked: give --connector FILE, or run 'cdc status'.");
+                    text.WriteLine("To check a connector's database too, give --connector FILE.");
                 if (results is null)
-                    text.WriteLine("Wrong results and pipelines were not checked: give the server's port with --http.");
+                    text.WriteLine("Pipelines, views and connectors were not checked: give the HTTP port of a server "
+                        + "of release 0.7.0 or later with --http.");
             });
             return errors == 0 ? ExitCode.Success : ExitCode.Failure;
         });

@@ -45,15 +45,23 @@ internal sealed partial record PipelineCall(RestCall Rest, string? Data, Embedde
 
     public string Runnable(Remedy text) => Runnable(text.Text, text.Commands, Data);
 
+    public PipelineVerdict Runnable(PipelineVerdict verdict) => verdict with
+    {
+        Report = [.. verdict.Report.Select(line => Runnable(line, verdict.Commands ?? [], Data))],
+        Summary = verdict.Summary?.Select(line => Runnable(line, verdict.Commands ?? [], Data)).ToList(),
+    };
+
     /// <summary>Prints a verdict, and returns its exit code.</summary>
     public int Show(PipelineVerdict verdict)
     {
-        var report = verdict.Report.Select(line => Runnable(line, verdict.Commands ?? [], Data)).ToList();
-        var summary = verdict.Summary?.Select(line => Runnable(line, verdict.Commands ?? [], Data)).ToList();
+        var shown = Runnable(verdict);
         Answer.Show(
-            verdict with { Report = report, Summary = null }, text => (summary ?? report).ForEach(text.WriteLine));
+            shown with { Summary = null }, text => (shown.Summary ?? shown.Report).ToList().ForEach(text.WriteLine));
         return verdict.IsEqual ? ExitCode.Success : ExitCode.Failure;
     }
+
+    public Task<PipelineVerdict> VerifyAsync(string name, bool repairs) =>
+        SendAsync<PipelineVerdict>(HttpMethod.Post, $"{PathOf(name)}/verify?repair={repairs}");
 
     public async Task<T> SendAsync<T>(HttpMethod method, string path, object? body = null) =>
         (await Rest.SendJsonAsync(method, path, body)).Deserialize<T>(Answer.Json)!;

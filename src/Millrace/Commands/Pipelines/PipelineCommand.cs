@@ -4,7 +4,6 @@ using Millrace.Commands.Answers;
 using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Status;
-using Millrace.Pipelines.Verifying;
 using static Millrace.Commands.Pipelines.DefinitionOptions;
 
 namespace Millrace.Commands.Pipelines;
@@ -20,6 +19,9 @@ internal static class PipelineCommand
         Resync(), Cutover(), Delete(), ExplainCommand.Create(), GrantCommand.Create(), SelftestCommand.Create(),
         TypesCommand.Create(),
     };
+
+    public static Option<bool> RepairOption() =>
+        Flag("--repair", "Copy the rows that differ again, and delete those that only the target has.");
 
     private static DocumentedCommand ListAll() => With(
         new DocumentedCommand("list", "List pipelines with their state and lag.", "millrace pipeline list -o json"),
@@ -60,11 +62,10 @@ internal static class PipelineCommand
 
     private static DocumentedCommand Verify()
     {
-        var repair = Flag("--repair", "Copy the rows that differ again, and delete those that only the target has.");
+        var repair = RepairOption();
         return Named(
             "verify", "Compare the target with the source while both change. The exit code is 1 if they differ.",
-            async (call, name) => call.Show(await call.SendAsync<PipelineVerdict>(
-                HttpMethod.Post, $"{PipelineCall.PathOf(name)}/verify?repair={call.Rest.Value(repair)}")), repair);
+            async (call, name) => call.Show(await call.VerifyAsync(name, call.Rest.Value(repair))), repair);
     }
 
     private static DocumentedCommand Diff()

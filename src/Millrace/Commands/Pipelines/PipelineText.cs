@@ -33,6 +33,16 @@ internal static class PipelineText
             text.Write($"{LabelOf(cause)}: ");
         foreach (var line in status.Problem?.Split('\n') ?? [])
             text.WriteLine(line);
+        WriteFacts(status, text);
+        WriteFindings(status, cause, text);
+        WriteTables(status, text);
+    }
+
+    /// <summary>The lines of a status between its problem and its findings.</summary>
+    public static void WriteFacts(PipelineStatus status, TextWriter text)
+    {
+        if (status.IsCutOver)
+            text.WriteLine("cut over: the application may use the target, which then needs the pipeline no longer");
         if (status.Waiting is { } reason && reason != status.Problem)
             text.WriteLine($"waiting: {reason}");
         if (status.EstimatedEnd is { } end)
@@ -49,7 +59,11 @@ internal static class PipelineText
             text.WriteLine($"last compared: {verified:u}");
         foreach (var line in status.Events is null ? [] : TopicsText.TopicsOf(status))
             text.WriteLine(line);
-        WriteFindings(status, cause, text);
+    }
+
+    /// <summary>The end of a status: its tables and its history.</summary>
+    public static void WriteTables(PipelineStatus status, TextWriter text)
+    {
         if (status.Tables.Any(it => status.ShownStateOf(it) != it.State))
             text.WriteLine($"note: no table gets changes while the pipeline is {status.State}");
         var tables = status.Tables.OrderBy(it => it.State == PipelineStatus.Following).Take(MaxTables);
@@ -58,15 +72,15 @@ internal static class PipelineText
             Table = it.Name,
             it.State,
             Rows = it.CopiedRows ?? it.WrittenRows,
-            OfAbout = it.EstimatedRows,
+            it.EstimatedRows,
             EstimatedEnd = $"{it.EstimatedEnd:u}",
-            ShownEqual = $"{it.EqualAt:u}",
+            LastEqual = $"{it.EqualAt:u}",
             Reason = it.Reason?.Split('\n')[0] ?? (it.NotCompared is { } rows ? $"not compared: {rows}" : null),
         }));
         if (status.Tables.Count > MaxTables)
             text.WriteLine($"and {status.Tables.Count - MaxTables} more tables, which -o json lists");
         WriteTable(text, status.History.TakeLast(MaxEvents)
-            .Select(it => new { Time = $"{it.Time:u}", Event = it.Kind, Text = it.Text.Split('\n')[0] }));
+            .Select(it => new { Time = $"{it.Time:u}", Event = it.Kind, Text = OnOneLine(it.Text) }));
     }
 
     public static void Write(PipelineDiff diff, TextWriter text)
@@ -84,7 +98,7 @@ internal static class PipelineText
         foreach (var note in diff.Notes)
             text.WriteLine(note);
         if (diff.IsEqual)
-            text.WriteLine("No object differs. The command pipeline verify compares the rows.");
+            text.WriteLine("No object differs. The command verify compares the rows.");
 
         static string TitleOf(Difference difference) => difference switch
         {
@@ -98,6 +112,9 @@ internal static class PipelineText
     private static Finding? WrongResultInProblem(PipelineStatus status) => status.Findings.FirstOrDefault(
         it => it is { IsUnhealthy: true, Severity: Severity.Hint }
             && status.Problem?.StartsWith($"{it.Problem}\n", StringComparison.Ordinal) == true);
+
+    private static string OnOneLine(string text) =>
+        string.Join(' ', text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries));
 
     private static string LabelOf(Finding finding) => finding switch
     {

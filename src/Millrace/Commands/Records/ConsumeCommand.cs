@@ -142,9 +142,10 @@ internal static class ConsumeCommand
         var present = await topics.FindAsync(run.Cluster.Topics, run.Cancelled);
         if (topics.Missing(present) is not { } missing)
             return present;
+        var message = $"{missing.Message}.{await run.HintAsync(missing)}";
         if (!run.Get(Wait) && (!isFollowing || run.Get(Max) is not null || Terminal.IsOutputRedirected))
-            throw new ClusterException(missing.Code, $"{missing.Message}. --wait waits until it is created.");
-        await Console.Error.WriteLineAsync($"{missing.Message}. Waiting until it is created; Ctrl-C ends.");
+            throw new ClusterException(missing.Code, $"{message} --wait waits until it is created.");
+        await Console.Error.WriteLineAsync($"{message} Waiting until it is created; Ctrl-C ends.");
         while (!isFollowing && topics.Missing(present) is not null) // a reader that follows looks for topics itself
         {
             await Task.Delay(TopicSelection.RefreshInterval, stop)

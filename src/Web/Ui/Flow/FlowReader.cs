@@ -12,6 +12,7 @@ using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
 using Millrace.Web.Access;
 using Millrace.Web.Findings;
+using Millrace.Web.Formatting;
 using Millrace.Web.Ui.Connectors;
 using Millrace.Web.Ui.Groups;
 using Millrace.Web.Ui.Parts;

@@ -1,9 +1,8 @@
 using Millrace.Connect;
 using Millrace.Connect.Runtime;
-using Millrace.Web.Findings;
-using Millrace.Web.Ui.Parts;
+using Millrace.Web.Formatting;
 
-namespace Millrace.Web.Ui.Overview;
+namespace Millrace.Web.Findings;
 
 /// <summary>Derives findings, each with a suggested fix, from the connectors' states. Does no I/O.</summary>
 internal static class ConnectorChecks
@@ -16,22 +15,12 @@ internal static class ConnectorChecks
     /// </summary>
     private const int CommitSeconds = 10;
 
-    /// <summary>Also has the wrong results that arise in SQL, which may reach no connector.</summary>
-    public static IEnumerable<Finding> Run(IEnumerable<ConnectorReport> connectors, HealthReport health) =>
-        Run(connectors.Select(health.Apply)).Concat(
-            from result in health.Results
-            where result is { Finding.IsUnhealthy: true, Object.Kind: not (ObjectId.Connector or ObjectId.Pipeline) }
-            where result.Origin == result.Object
-            select result.WithAccept with { Problem = $"In {result.Object}: {result.Finding.Problem}" });
+    /// <summary>What needs attention besides a failure: lag, dead letters and retained WAL.</summary>
+    public static IEnumerable<Finding> Risks(ConnectorReport connector) => (connector.Sink is { } sink
+        ? new[] { Behind(connector, sink), DeadLetters(connector, sink) }
+        : [Behind(connector), Slot(connector)]).OfType<Finding>();
 
-    public static IEnumerable<Finding> Run(IEnumerable<ConnectorReport> connectors) =>
-        connectors.SelectMany(connector => (connector.Sink is { } sink
-                ? new[] { Failure(connector), Behind(connector, sink), DeadLetters(connector, sink) }
-                : [Failure(connector), Behind(connector), Slot(connector)])
-            .OfType<Finding>().Concat(connector.Findings.Select(
-                finding => finding with { Problem = $"Connector {connector.Name}: {finding.Problem}" })));
-
-    private static Finding? Failure(ConnectorReport connector)
+    public static Finding? Failure(ConnectorReport connector)
     {
         if (connector.State == "RESTARTING")
             return new Finding("connector_restarting", $"Connector {connector.Name} is retrying: {connector.Trace}", "")

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Millrace.Web.Ui.Parts;
+namespace Millrace.Web.Formatting;
 
 /// <summary>Formats numbers with their units for display.</summary>
 internal static class Units
