@@ -4,6 +4,9 @@ log.dirs: /var/lib/millrace
 listeners: 127.0.0.1:9092
 http.listeners: 127.0.0.1:8083
 
+# The defaults of new pipelines, sources and views. Without this setting they are those of release 0.6.
+# compatibility: "0.7"
+
 # Connectors, each under its name with Debezium's properties. Keep the password in a separate file:
 # connectors:
 #   shop:

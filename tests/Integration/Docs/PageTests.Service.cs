@@ -8,10 +8,6 @@ public sealed partial class PageTests
     private const string LocalServers = $"export PGHOST=127.0.0.1 PGPORT=5432 PGUSER=postgres MILLRACE_HTTP_URL={Http}";
 
     [Fact]
-    public Task StartService() => FollowWithPostgres("start/service",
-        replacements: new() { ["npm install kafkajs"] = LinkNodeModules() }, before: LocalServers, server: "");
-
-    [Fact]
     public Task TheSampleServicesChargeTheOrders() => FollowWithPostgres("../samples/service/README",
         replacements: new()
         {

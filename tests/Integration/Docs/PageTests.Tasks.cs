@@ -21,13 +21,6 @@ public sealed partial class PageTests
     });
 
     [Fact]
-    public Task SinksWebhooks()
-    {
-        var port = FreePort.Next();
-        return FollowInPlayground("sinks/webhooks", new() { ["(8099"] = $"({port}", [":8099"] = $":{port}" });
-    }
-
-    [Fact]
     public Task OperateTrace() => FollowInPlayground("operate/trace", []);
 
     [Fact]

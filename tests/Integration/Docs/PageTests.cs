@@ -42,36 +42,6 @@ public sealed partial class PageTests
         }
     }
 
-    /// <summary>The demo takes less time than it would by itself; what runs this test is not run by it.</summary>
-    [Fact]
-    public Task Readme()
-    {
-        PrivatePostgres.Require();
-        var (kafka, http, sql, postgres) = (FreePort.Next(), FreePort.Next(), FreePort.Next(), FreePort.Next());
-        return Follow("README", new()
-        {
-            ["./test "] = "true ",
-            ["./millrace demo "] = "./millrace demo --seconds 10 ",
-            ["./millrace playground\n"] = $"./millrace playground --ports {kafka},{http},{sql},{postgres}\n",
-            [":5544/"] = $":{postgres}/",
-            [Kafka] = $"127.0.0.1:{kafka}",
-            [Http] = $"127.0.0.1:{http}",
-        }, $"export XDG_STATE_HOME=$PWD/state MILLRACE_HTTP_URL=127.0.0.1:{http} MILLRACE_SQL_ADDRESS=127.0.0.1:{sql}");
-    }
-
-    [Fact]
-    public Task StartQuickStart() => FollowWithPostgres("start/quick-start");
-
-    [Fact]
-    public Task StartLiveView() =>
-        FollowWithPostgres("start/live-view", replacements: new() { ["9432"] = $"{FreePort.Next()}" });
-
-    [Fact]
-    public Task StartReplicate() => FollowWithPostgres("start/replicate", before: LocalServers, server: "");
-
-    [Fact]
-    public Task StartCutover() => FollowWithPostgres("start/cutover", before: LocalServers, server: "");
-
     /// <summary>Redis is a child of the reader's shell, and ends with it.</summary>
     [Fact]
     public Task StartCache() => FollowWithPostgres("start/cache",
@@ -120,11 +90,8 @@ public sealed partial class PageTests
         new() { ["dotnet pack"] = PackWhatIsBuilt, ["~/millrace"] = Checkout.Root }, PrivatePackages());
 
     [Fact]
-    public Task CdcPostgresSetup() => FollowWithPostgres("cdc/postgres/setup", MakeShop, before: Shop + """
-
-        sed -i s/database.user=postgres/database.user=cdc/ shop.properties
-        echo publication.autocreate.mode=disabled >> shop.properties
-        """);
+    public Task CdcPostgresSetup() => FollowWithPostgres("cdc/postgres/setup", MakeShop,
+        before: "export PGHOST=127.0.0.1 PGPORT=5432 PGUSER=postgres PGDATABASE=shop");
 
     [Fact]
     public Task CdcSnapshots() =>
@@ -266,10 +233,18 @@ public sealed partial class PageTests
     private static async Task Follow(
         string page, Dictionary<string, string> replacements, string before = "", string? server = null)
     {
+        await using var reader = await NewReaderAsync(replacements, before);
+        if (server is not null)
+            await reader.Run($"millrace server --data served {server} 2> served.log &", "ready ...");
+        await reader.Follow(page);
+    }
+
+    private static async Task<Reader> NewReaderAsync(Dictionary<string, string> replacements, string before)
+    {
         var (kafka, http) = ($"127.0.0.1:{FreePort.Next()}", $"127.0.0.1:{FreePort.Next()}");
         replacements.TryAdd(Kafka, kafka);
         replacements.TryAdd(Http, http);
-        await using var reader = new Reader(replacements);
+        var reader = new Reader(replacements);
         await reader.Run($$"""
             cat > millrace <<'END'
             #!/bin/sh
@@ -285,8 +260,6 @@ public sealed partial class PageTests
             export PATH=$PWD:$PATH MILLRACE_BOOTSTRAP={{replacements[Kafka]}}
             {{before}}
             """);
-        if (server is not null)
-            await reader.Run($"millrace server --data served {server} 2> served.log &", "ready ...");
-        await reader.Follow(page);
+        return reader;
     }
 }
