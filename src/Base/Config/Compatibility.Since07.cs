@@ -3,6 +3,14 @@ namespace Millrace.Base.Config;
 // The defaults that release 0.7.0 changed.
 public sealed partial record Compatibility
 {
+    /// <summary>
+    /// Whether tables get topics only on request. A stream then has its own, and other readers need --events.
+    /// </summary>
+    public bool WritesTopicsOnRequest => IsAtLeast(Release.V07);
+
+    /// <summary>Whether a new reader joins its database's capture whatever tables and masks they have.</summary>
+    public bool SharesOneCapture => IsAtLeast(Release.V07);
+
     /// <summary>Whether a server opens its SQL port on loopback without being asked.</summary>
     public bool OpensSqlPort => IsAtLeast(Release.V07);
 }

@@ -74,5 +74,10 @@ public sealed partial record Compatibility
     public Compatibility OfObject(string? stored) =>
         Find(stored ?? "") ?? (_release > Current._release ? Current : this);
 
+    /// <summary>What a new object stores on a server with this setting.</summary>
+    /// <param name="chosen">The object's own option; null if it has none.</param>
+    public string? NameToStore(string? chosen) => chosen is null ? StoredName
+        : Find(chosen) is { StoredName: null } && OfObject(stored: null).StoredName is null ? null : chosen;
+
     private bool IsAtLeast(Release release) => _release >= release;
 }

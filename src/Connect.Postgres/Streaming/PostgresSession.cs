@@ -122,8 +122,10 @@ internal sealed class PostgresSession(CaptureContext context, StartHistory histo
             AtCommit = _migrations is null || context.Journal is null || !WatchesMigrations ? null
                 : new CommitMigrations(new(_sql, _filter), _reads.Schemas, _migrations, _tables.AwaitDdlAsync),
             EarlyUpdates = _migrations is null ? null : new EarlyUpdates(_sql, _config, output),
-            Contexts = JournalProperties.EventsOf(_config.All) is null ? null
+            Contexts = !JournalProperties.FeedsRowTopics(_config.All) ? null
                 : new(found => context.Progress.Findings.Add(found, context.Log)),
+            PublishesContexts = _config[JournalProperties.WritesTopics]
+                && JournalProperties.EventsOf(_config.All) is null,
         };
         var changes = new ChangeStream(stream, _transactions, inProgress, _requests, context.Progress)
         {

@@ -75,10 +75,10 @@ internal sealed class ReselectedColumns
         new(config, new TransformOptions("", new Dictionary<string, string>(), _ => { }));
 
     /// <summary>
-    /// Returns the processor of a capture with millrace.topics.events; null for any other. A row's new key may be in
+    /// Returns the processor of a capture that feeds topics of rows; null for any other. A row's new key may be in
     /// another partition, whose reader has no earlier values to keep.
     /// </summary>
-    public static ReselectedColumns? OfNewKeys(ConnectorConfig config) => JournalProperties.EventsOf(config.All) is null
+    public static ReselectedColumns? OfNewKeys(ConnectorConfig config) => !JournalProperties.FeedsRowTopics(config.All)
         ? null
         : new(config, new TransformOptions("", new Dictionary<string, string>(), _ => { })) { IsOnlyForNewKeys = true };
 

@@ -56,8 +56,12 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
     /// <summary>Null unless migrations are published.</summary>
     public EarlyUpdates? EarlyUpdates { get; init; }
 
-    /// <summary>Null without millrace.topics.events. Such messages are then published, as Debezium does.</summary>
+    /// <summary>Null unless the capture feeds topics of rows.</summary>
     public ContextMessages? Contexts { get; init; }
+
+    /// <summary>Whether a context's message is also published, because the capture's own topics are Debezium's.
+    /// </summary>
+    public bool PublishesContexts { get; init; }
 
     /// <summary>Whether a keepalive counts even if its position is not new.</summary>
     public bool IsBehind => IsReplaying || requests.HasMessage;
@@ -222,7 +226,8 @@ internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog 
             var headers = Contexts.HeadersOf(message);
             if (message.IsTransactional)
                 _context = headers;
-            return;
+            if (!PublishesContexts)
+                return;
         }
         if (isPublished || !_messageFilter.Includes(message.Prefix))
             return;

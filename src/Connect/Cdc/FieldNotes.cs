@@ -26,7 +26,7 @@ internal sealed class FieldNotes(ConnectorConfig config)
         .Any(property => property.Value.Trim().Split('.')[^1] is "HoistField$Value" or "ExtractField$Value");
 
     private readonly bool _hasJournal = JournalProperties.HasJournal(config.All);
-    private readonly bool _listsOldFields = JournalProperties.EventsOf(config.All) is not null;
+    private readonly bool _listsOldFields = JournalProperties.FeedsRowTopics(config.All);
     private readonly JsonOutput _header = new();
     private readonly JsonOutput _value = new();
 

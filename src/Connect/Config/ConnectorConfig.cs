@@ -120,6 +120,15 @@ public sealed class ConnectorConfig : SettingValues
         };
     }
 
+    /// <summary>Returns a copy with other properties, and with the login of the user who runs another connector.
+    /// </summary>
+    internal ConnectorConfig AsOwnerOf(ConnectorConfig other, IReadOnlyDictionary<string, string> changes)
+    {
+        var copy = With(changes.UnionBy(_values, it => it.Key).ToDictionary());
+        copy.Given = changes.UnionBy(Given, it => it.Key).ToDictionary();
+        return copy.As(Logins, ConnectorLogin.UserOf(other.Given));
+    }
+
     /// <summary>Returns this configuration with the server's own login.</summary>
     internal ConnectorConfig AsServer() => As(Logins, null);
 

@@ -34,6 +34,12 @@ internal static class JournalProperties
         "The partitions of a table's new topic. With more than one, millrace.topics.events is debezium by default",
         ConfigRule.AtLeast(1));
 
+    public static readonly ListSetting Streams = new(All, "journal.streams", "",
+        "Set by a pipeline: the streams that write topics of their own from the journal");
+
+    public static readonly StringSetting Defaults = new(All, Compatibility.Setting, "",
+        "Set by a pipeline: the release whose defaults the capture keeps");
+
     public static readonly StringSetting TopicSuffixes = new(All, "journal.topics.suffixes", "",
         "Set by a pipeline: which tables' topics end with a hash of the table's name, so that no two collide");
 
@@ -95,6 +101,15 @@ internal static class JournalProperties
             return format.ToLowerInvariant();
         return properties.GetValueOrDefault(Partitions.Name)?.Trim() is null or "" or "1" ? null : "debezium";
     }
+
+    /// <summary>Whether the capture or a stream writes topics with only row events, which need more of the journal.
+    /// </summary>
+    public static bool FeedsRowTopics(IReadOnlyDictionary<string, string> properties) =>
+        EventsOf(properties) is not null || properties.GetValueOrDefault(Streams.Name) is { Length: > 0 };
+
+    /// <summary>Whether a connector's own topics are written. Those of a plain connector always are.</summary>
+    public static bool HasTopics(IReadOnlyDictionary<string, string> properties) =>
+        properties.GetValueOrDefault(WritesTopics.Name) != "false";
 
     /// <summary>Returns a list that is derived from the readers' own, and that changes alone; null for none.</summary>
     public static string? ChangedListOf(

@@ -1,4 +1,5 @@
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Status;
 using Millrace.Streams.Sessions;
 using Millrace.Web.Sql;
 
@@ -16,6 +17,10 @@ internal sealed class Refills
             return false;
         if (await sql.Engine.IsFilledAsync(topic, cancellation) is { } isFilled)
             return isFilled;
+        var stream = new PipelineStates(connectors).All()
+            .Find(it => it.HasOwnTopics && topic.StartsWith($"{it.Name}.", StringComparison.Ordinal));
+        if (stream is not null)
+            return stream is { State: PipelineStatus.Following, Snapshot: null };
         var captures = connectors.Sources().Where(source => source.Writes(topic)).Select(it => it.Name).ToList();
         var current = connectors.States.Where(state => state.Reached is not null).Select(state => state.Name);
         return captures.Count > 0 && !captures.Except(current).Any();

@@ -76,7 +76,10 @@ internal sealed class RestoredConnectors
         [
             .. properties.Where(it => IsSink(it.Value)).Select(it => SinkProperties.GroupOf(it.Key, it.Value)),
         ];
-        var ofCaptures = captures.SelectMany(name => TopicsOf(name, properties[name], backup)).ToHashSet();
+        var writingStreams =
+            properties.Where(it => it.Value.GetValueOrDefault("pipeline.topics") == "own").Select(it => it.Key);
+        var ofCaptures = captures.Concat(writingStreams).SelectMany(name => TopicsOf(name, properties[name], backup))
+            .ToHashSet();
         var ofViews = backup.RowsOf(CatalogTopic.Name).Select(row => TopicOfSource(row, properties)).ToHashSet();
         Refilled = [.. emptied.Where(topic => ofViews.Contains(topic) || ofCaptures.Contains(topic))];
 
@@ -178,7 +181,7 @@ internal sealed class RestoredConnectors
     /// </summary>
     private static IEnumerable<string> TopicsOf(string capture, Dictionary<string, string> properties, Backup backup)
     {
-        var prefix = properties.GetValueOrDefault("topic.prefix", "");
+        var prefix = properties.GetValueOrDefault("topic.prefix", capture); // A stream's topics have its name.
         var stored = backup.RowsOf(ServiceTables.SourceOffsets)
             .Where(row => SourceOf(row) is { CdcPrefix: not null, IsCdcPosition: false } it && it.Name == capture)
             .SelectMany(state => StoredTopics.Of(state.Value)).ToList();

@@ -20,6 +20,10 @@ internal sealed record CaptureFacts(Guid ChangeId)
     /// <summary>The pipeline that gets another database; null for none.</summary>
     public string? MovedReader { get; init; }
 
+    /// <summary>The facts with changes of a connector that exists.</summary>
+    public CaptureFacts Editing(string connector, IReadOnlyDictionary<string, string?> changes) =>
+        this with { Edits = Edits.Add(connector, changes) };
+
     /// <summary>The facts with a connector that does not exist yet.</summary>
     public CaptureFacts Creating(string connector, Dictionary<string, string> given, TargetState state) => this with
     {

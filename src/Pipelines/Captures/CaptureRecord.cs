@@ -43,6 +43,13 @@ internal sealed record CaptureRecord(string Name, SourceScheme Source)
     /// <summary>Whether the stored capture has its readers' lists, which they then keep.</summary>
     public bool HasOwnLists { get; init; }
 
+    /// <summary>The same for the lists of its topics.</summary>
+    public bool HasListsOfTopics { get; init; }
+
+    /// <summary>The readers whose tables are in the capture's topics, if it writes any.</summary>
+    public IEnumerable<KeyValuePair<string, ReaderRecord>> Served =>
+        Readers.Where(it => it.Value.Definition.Topics is null);
+
     public ImmutableList<RepairRequest> Repairs { get; init; } = [];
 
     /// <summary>
@@ -57,6 +64,7 @@ internal sealed record CaptureRecord(string Name, SourceScheme Source)
         {
             Version = rows.Version,
             HasOwnLists = ReaderLists.ReadersIn(rows.Capture).Any(),
+            HasListsOfTopics = ReaderLists.Of(rows.Capture, name) is not null,
             Repairs = [.. RepairRequest.AllOf(rows.Capture)],
             ColumnExpressions = DerivedProperties.ColumnLists.ToImmutableDictionary(it => it, ExpressionsOf),
         };

@@ -30,6 +30,7 @@ internal static class DerivedProperties
         if (all.Count == 0)
             return [];
         var shared = ListsOf(record, all);
+        var served = all.FindAll(reader => reader.Topics is null);
         var own = new SortedDictionary<string, Dictionary<string, string>>(StringComparer.Ordinal);
 
         // Only their entries tell several sources in SQL apart.
@@ -38,20 +39,35 @@ internal static class DerivedProperties
         {
             foreach (var (name, reader) in record.Readers)
                 own[name] = ListsOf(record, [reader.Definition]);
+            if (served.Count > 0 && (served.Count < all.Count || record.HasListsOfTopics))
+                own[record.Name] = ListsOf(record, served);
         }
 
-        var policies = all.SelectMany(it => SourceProperties.OfCheckedPolicies(record.Source, it))
+        var streams = record.Readers.Where(it => it.Value.Definition.Topics == TopicOptions.Own).Select(it => it.Key);
+        var policies = all.SelectMany(it => PoliciesOf(record, it, isAnyServed: served.Count > 0))
             .GroupBy(it => it.Key, it => it.Value)
             .ToDictionary(same => same.Key, same => same.FirstOrDefault(value => value is not null) ?? "");
         var accepted = all[0].Accept.Where(name => all.TrueForAll(reader => reader.Accept.Contains(name)));
         return new(shared.Concat(policies))
         {
             [JournalProperties.Readers.Name] = ReaderLists.Encode(own),
+            [JournalProperties.Streams.Name] = string.Join(',', streams),
             [Finding.AcceptedProperty] = string.Join(',', accepted),
         };
     }
 
-    private static bool HaveSameLists(PipelineDefinition one, PipelineDefinition other) =>
+    /// <summary>A reader that does without the capture's topics leaves their properties to those that use them.
+    /// </summary>
+    private static Dictionary<string, string?> PoliciesOf(
+        CaptureRecord record, PipelineDefinition reader, bool isAnyServed)
+    {
+        var policies = SourceProperties.OfCheckedPolicies(record.Source, reader);
+        foreach (var (property, value) in TopicOptions.OfNoTopics.Where(_ => reader.Topics is not null))
+            policies[property] = isAnyServed ? null : value;
+        return policies;
+    }
+
+    public static bool HaveSameLists(PipelineDefinition one, PipelineDefinition other) =>
         PipelineDefinition.AreSame(one.Tables, other.Tables) && PipelineDefinition.AreSame(one.Exclude, other.Exclude)
         && PipelineDefinition.AreSame(one.Mask, other.Mask)
         && PipelineDefinition.AreSame(one.ExcludeColumns, other.ExcludeColumns);

@@ -9,7 +9,7 @@ namespace Millrace.Pipelines.Control;
 /// <summary>The checks of a source connector, as they apply to a pipeline or to SQL.</summary>
 internal sealed class CaptureChecks(IConnectors connectors, ConnectorConfig capture)
 {
-    public const string CascadeFinding = "foreign_key_cascade";
+    public const string CascadeFinding = "foreign_key_cascade", TopicsFinding = "topics_exist";
 
     /// <summary>Findings of the connectors that do not apply to a pipeline, or that its own checks repeat.</summary>
     private static readonly string[] Irrelevant =
@@ -55,26 +55,39 @@ internal sealed class CaptureChecks(IConnectors connectors, ConnectorConfig capt
         }
     }
 
-    public async Task<List<Finding>> OfNewAsync(CancellationToken cancellation)
+    public static Finding OfExistingTopics(List<string> names, CaptureReader reader) => new(TopicsFinding,
+        $"these topics exist already, so {reader.Copy} would get any records in them: {NameList.Of(names)}",
+        $"{reader.RenameRemedy}, or delete each topic, as with 'millrace topic delete {names[0]}'. "
+        + "First stop its consumers, because they can create it again");
+
+    /// <summary>The findings for a new reader.</summary>
+    public async Task<List<Finding>> OfAsync(CaptureChoice choice, CancellationToken cancellation) =>
+    [
+        .. choice.Hints,
+        .. await (choice.Shared is null ? OfNewAsync(cancellation)
+            : choice.MayWiden ? OfJoiningAsync(cancellation) : OfSharedAsync(cancellation)),
+    ];
+
+    public async Task<List<Finding>> OfChangedAsync(CancellationToken cancellation) =>
+        (await PreflightAsync(cancellation)).FindAll(it => OfRightsAndTables.Contains(it.Name));
+
+    private async Task<List<Finding>> OfNewAsync(CancellationToken cancellation)
     {
         var found = (await PreflightAsync(cancellation))
             .ConvertAll(it => it.Name == SourceScheme.LogNotKept ? it with { Severity = Severity.Error } : it);
         using var topics = new PipelineTopics(capture, connectors.BootstrapServers);
         if (await topics.NamesAsync(cancellation) is [_, ..] names)
-            found.Add(new Finding("topics_exist",
-                $"these topics exist already, so {Reader.Copy} would get any records in them: {NameList.Of(names)}",
-                $"{Reader.RenameRemedy}, or delete each topic, as with 'millrace topic delete {names[0]}'. "
-                + "First stop its consumers, because they can create it again"));
+            found.Add(OfExistingTopics(names, Reader));
         return found;
     }
 
+    private async Task<List<Finding>> OfJoiningAsync(CancellationToken cancellation) =>
+        (await PreflightAsync(cancellation)).FindAll(it => OfRightsAndTables.Contains(it.Name) || ConcernsEvents(it));
+
     /// <summary>Its first reader may not have minded cascades.</summary>
-    public async Task<List<Finding>> OfSharedAsync(CancellationToken cancellation) =>
+    private async Task<List<Finding>> OfSharedAsync(CancellationToken cancellation) =>
         !connectors.Plugins.SourceOf(capture).HidesCascades ? []
         : (await PreflightAsync(cancellation)).FindAll(it => it.Name == CascadeFinding);
-
-    public async Task<List<Finding>> OfChangedAsync(CancellationToken cancellation) =>
-        (await PreflightAsync(cancellation)).FindAll(it => OfRightsAndTables.Contains(it.Name));
 
     private async Task<List<Finding>> PreflightAsync(CancellationToken cancellation) =>
     [

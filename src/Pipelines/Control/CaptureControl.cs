@@ -13,8 +13,8 @@ using Millrace.Schemas.Tables;
 namespace Millrace.Pipelines.Control;
 
 /// <summary>A capture for SQL that has passed its checks.</summary>
-/// <param name="Start">Creates the connector, or marks the one that exists as used by SQL.</param>
-internal sealed record CapturePlan(string Connector, DatabaseUrl Database, bool Exists, Func<Task> Start)
+/// <param name="Start">Creates the connector or joins it, for the source with this <see cref="SqlSource.Id"/>.</param>
+internal sealed record CapturePlan(string Connector, DatabaseUrl Database, bool Exists, Func<string, Task> Start)
 {
     public required PipelineDefinition Definition { get; init; }
 
@@ -44,6 +44,17 @@ internal sealed class CaptureControl(IConnectors connectors)
             connectors.Properties(sink.Name)?.GetValueOrDefault(PipelineSettings.CaptureProperty) == capture;
     }
 
+    /// <summary>The sinks that are no pipelines, and that read a table's topic of a capture or a stream.</summary>
+    public static IEnumerable<string> PlainSinksOf(IConnectors connectors, string writer)
+    {
+        var topics = connectors.States
+            .Where(it => it.Name == writer || TopicOptions.IsServedBy(writer, connectors.Properties(it.Name)))
+            .SelectMany(it => it.ActiveTopics).ToHashSet();
+        return connectors.States.Where(it => it.Type == ConnectorType.Sink && topics.Overlaps(it.ActiveTopics)
+            && connectors.Properties(it.Name)?.ContainsKey(PipelineSettings.CaptureProperty) != true)
+            .Select(it => it.Name);
+    }
+
     /// <summary>
     /// A survey's findings as they apply to SQL. A table that cannot be captured is only left out, because a view that
     /// names it fails. The capture's own checks warn of engines.
@@ -67,16 +78,19 @@ internal sealed class CaptureControl(IConnectors connectors)
     {
         var url = DatabaseUrl.OfSource(connectors.Plugins, request.Source ?? "", request.SourcePassword);
         var scheme = (SourceScheme)url.Scheme;
-        var setup = new CaptureSetup(connectors, url, request, CaptureReader.Sql);
-        var shared = await setup.FindSharedAsync(cancellation);
+        request = WithDefaults(request);
+        var setup = new CaptureSetup(connectors, url, request, target: null);
+        var choice = await setup.ChooseAsync(mayWiden: true, cancellation);
+        var shared = choice.Shared;
         var prefix = shared?.TopicPrefix ?? CaptureSetup.FreeName(name, fallback: "sql", setup.IsFree);
-        var properties = setup.PropertiesOf(prefix, target: null).With(PropertiesForSql(scheme).Given());
+        var ofSql = PropertiesForSql(scheme, hasTopics: choice.Topics is null);
+        var properties = setup.PropertiesOf(prefix, choice.Topics).With(ofSql.Given());
 
         // The tables are read with the given login, so sharing a capture needs one that works.
         var config = setup.Admit(properties);
         await new CaptureChecks(connectors, config).ConnectAsync(remedy: null, cancellation);
         properties = properties.With(
-            [new(JournalProperties.TopicSuffixes.Name, await SuffixesAsync(config, shared, cancellation))]);
+            [new(JournalProperties.TopicSuffixes.Name, await SuffixesAsync(config, choice, cancellation))]);
         config = setup.Admit(properties);
         var checks = new CaptureChecks(connectors, config)
         {
@@ -90,7 +104,7 @@ internal sealed class CaptureControl(IConnectors connectors)
         RequireNoError(found);
 
         // A pipeline whose target repeats the source's cascades has accepted them, but views would lack them.
-        found.AddRange(await (shared is null ? checks.OfNewAsync(cancellation) : checks.OfSharedAsync(cancellation)));
+        found.AddRange(await checks.OfAsync(choice, cancellation));
         if (request.EventTrigger == true && await scheme.CheckEventTriggerAsync(config, cancellation) is { } trigger)
             found.Add(trigger);
         RequireNoError(found);
@@ -98,9 +112,10 @@ internal sealed class CaptureControl(IConnectors connectors)
         var definition = new PipelineDefinition(KnownDatabase.Of(url) with { Identity = identity }, new(Address: ""))
         {
             Rules = new RuleOptions(request).Apply([], tables.Select(table => table.Names)),
+            Topics = choice.Topics,
         }.With(request);
         CheckFilters(scheme, definition, tables);
-        return new CapturePlan(config.Name, url, Exists: shared is not null, shared is null ? CreateAsync : ShareAsync)
+        return new CapturePlan(config.Name, url, Exists: shared is not null, StartAsync)
         {
             Definition = definition,
             Tables = tables.ConvertAll(table => table.Published),
@@ -108,10 +123,17 @@ internal sealed class CaptureControl(IConnectors connectors)
             Warnings = [.. found, .. GeneratedColumnsOf(tables)],
         };
 
-        Task CreateAsync() => new CaptureStore(connectors, config.Name, scheme).ChangeAsync(
-            record => record, new CaptureFacts(Guid.NewGuid()).Creating(config.Name, properties, TargetState.Started));
-
-        Task ShareAsync() => JoinAsync(config.Name, setup, scheme);
+        Task StartAsync(string id)
+        {
+            var (facts, own) = (new CaptureFacts(Guid.NewGuid()), new ReaderRecord(definition, Target: null));
+            var reader = SqlSource.ReaderPrefix + id;
+            if (choice.MayWiden)
+                return setup.JoinAsync(config.Name, reader, own, facts.Editing(config.Name, ofSql));
+            return shared is not null ? JoinAsync(config.Name, setup, ofSql)
+                : new CaptureStore(connectors, config.Name, scheme).ChangeAsync(
+                    record => setup.Defaults.SharesOneCapture ? record.With(reader, own) : record,
+                    facts.Creating(config.Name, properties, TargetState.Started));
+        }
     }
 
     /// <summary>
@@ -133,6 +155,14 @@ internal sealed class CaptureControl(IConnectors connectors)
         await new PipelineRemoval(connectors).DeleteCaptureAsync(source, pipeline: null, version);
     }
 
+    private PipelineRequest WithDefaults(PipelineRequest request)
+    {
+        var server = connectors.Plugins.Context.Compatibility;
+        request = request with { Compatibility = server.NameToStore(request.Compatibility) };
+        return server.OfObject(request.Compatibility).WritesTopicsOnRequest && TopicOptions.AreRequestedBy(request)
+            ? request with { Events = TopicOptions.EventsFor(request, isOfSql: true) } : request;
+    }
+
     private static void RequireNoError(List<Finding> found)
     {
         if (found.FindAll(finding => finding.Severity != Severity.Hint) is [_, ..] errors)
@@ -151,7 +181,7 @@ internal sealed class CaptureControl(IConnectors connectors)
 
     /// <summary>A view over the topics cannot repeat what a migration does to old rows, so it needs them again.
     /// </summary>
-    private static Dictionary<string, string?> PropertiesForSql(SourceScheme scheme)
+    private static Dictionary<string, string?> PropertiesForSql(SourceScheme scheme, bool hasTopics)
     {
         var properties = new Dictionary<string, string?>
         {
@@ -159,26 +189,27 @@ internal sealed class CaptureControl(IConnectors connectors)
             [Finding.AcceptedProperty] = null, // The new reader has accepted nothing yet.
         };
         if (scheme.HasDefinitions)
-        {
             properties[MigrationProperties.Provide.Name] = "true";
+        if (scheme.HasDefinitions && hasTopics)
             properties[MigrationProperties.Backfill.Name] = "always";
-        }
         return properties;
     }
 
-    /// <summary>A new capture's topics have their plain names, unless two tables would then share one.</summary>
+    /// <summary>A new capture's topics have their plain names, unless two tables would then share one. Without topics,
+    /// that also holds for the tables that later readers add.</summary>
     private async Task<string> SuffixesAsync(
-        ConnectorConfig capture, NearbySource? shared, CancellationToken cancellation)
+        ConnectorConfig capture, CaptureChoice choice, CancellationToken cancellation)
     {
-        if (shared is not null)
+        if (choice.Shared is { } shared)
             return shared.Properties.GetValueOrDefault(JournalProperties.TopicSuffixes.Name, "");
         var tables = await new SourceSurvey(connectors.Plugins, capture).NamesAsync(cancellation);
-        return tables.DistinctBy(table => table.Topic.Replace('.', '_')).Count() == tables.Count ? ""
+        var areDistinct = tables.DistinctBy(table => table.Topic.Replace('.', '_')).Count() == tables.Count;
+        return areDistinct && choice.Topics is null ? ""
             : TopicSuffixes.For(tables.Select(table => (table.Schema, table.Name)));
     }
 
     /// <summary>Marks a capture as used by SQL, unless it has got other tables since the checks.</summary>
-    private async Task JoinAsync(string capture, CaptureSetup setup, SourceScheme scheme)
+    private async Task JoinAsync(string capture, CaptureSetup setup, Dictionary<string, string?> ofSql)
     {
         await ReleasedPipelines.AddJournalAsync(connectors, capture, CancellationToken.None);
         await CaptureStore.RetryAsync(() =>
@@ -187,7 +218,7 @@ internal sealed class CaptureControl(IConnectors connectors)
             if (rows is not null && !setup.HasSelection(rows.Capture))
                 throw new PipelineException(RefusalKind.Conflict,
                     $"another request has just changed the tables or masks of connector {capture}", "try again");
-            return PatchAsync(capture, PropertiesForSql(scheme), rows?.Version);
+            return PatchAsync(capture, ofSql, rows?.Version);
         });
     }
 

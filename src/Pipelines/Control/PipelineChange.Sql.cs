@@ -19,7 +19,7 @@ internal sealed partial class PipelineChange
         var capture = await ConnectorDraft.OfAsync(connectors, stored.Status.Capture, cancellation);
         TakeRequest();
         var hasOtherSelection = ChangeSelection(capture);
-        ChangeSqlTopics(capture);
+        ChangeTopics(capture);
         ChangeCapturePolicies(capture, request with { NoTopics = null });
         var hasOtherLogin = await ChangeSourceAsync(capture);
         var hasOtherRules = await TakeRulesAsync(capture);
@@ -47,22 +47,6 @@ internal sealed partial class PipelineChange
         await PipelineRepairs.RestartFailedCaptureAsync(connectors, stored.Status.Capture);
         await store(_wanted.Encode());
         return plan;
-    }
-
-    /// <summary>Unlike the other policies, new topics change nothing for the capture's other readers.</summary>
-    private void ChangeSqlTopics(ConnectorDraft capture)
-    {
-        var property = JournalProperties.WritesTopics.Name;
-        var hasTopics = stored.Capture.GetValueOrDefault(property) != "false";
-        if (hasTopics && request.NoTopics == true)
-            throw new PipelineException(RefusalKind.Conflict,
-                "the topics of a source cannot be turned off, because their readers would keep old rows",
-                "drop the source, and create it with --no-topics");
-        if (!hasTopics && request.NoTopics == false)
-        {
-            capture.Set([new(property, "")]);
-            _changes.Add("all tables are copied to their topics");
-        }
     }
 
     private async Task<PipelinePlan> PlanSqlTablesAsync(PipelinePlan plan, ConnectorConfig capture)

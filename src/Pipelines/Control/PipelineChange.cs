@@ -52,6 +52,7 @@ internal sealed partial class PipelineChange(
         var sink = await ConnectorDraft.OfAsync(connectors, stored.Name, cancellation);
         TakeRequest();
         var hasOtherSelection = ChangeSelection(capture);
+        ChangeTopics(capture);
         await ChangePoliciesAsync(capture, sink);
         var hasOtherLogin = await ChangeSourceAsync(capture);
         await ChangeTargetAsync(sink, capture);
@@ -98,15 +99,6 @@ internal sealed partial class PipelineChange(
             throw new ConnectorException($"{Tenancy.Options} cannot change, because they identify the rows of "
                 + $"pipeline {stored.Name}", "create a pipeline with another --name");
         _wanted.Check();
-    }
-
-    private void RequireSameTopics()
-    {
-        if (TopicOptions.ConflictOf(request, stored.Capture) is not { } conflict)
-            return;
-        var other = stored.IsOfSql ? "another source" : "a stream with another --name";
-        throw new PipelineException(RefusalKind.Conflict, $"the topics of connector {stored.Status.Capture} {conflict}",
-            $"create {other} that has the new option, and move the consumers to its topics");
     }
 
     /// <summary>A name may be accepted before its finding comes, but a misspelt one would never take effect.</summary>
@@ -202,7 +194,11 @@ internal sealed partial class PipelineChange(
 
     private void ChangeCapturePolicies(ConnectorDraft capture, PipelineRequest policies)
     {
-        if (capture.Set(SourceProperties.OfPolicies(_source, policies).Given()))
+        var wanted = SourceProperties.OfPolicies(_source, policies).Given()
+            .Where(it => !(HasTopicsOnRequest && TopicOptions.OfNoTopics.ContainsKey(it.Key)))
+            .ToLookup(it => Defaults.SharesOneCapture && CaptureSharing.IsAdditive(it.Key));
+        capture.Set(wanted[true]);
+        if (capture.Set(wanted[false]))
             RequireOwnCapture("policies");
     }
 
@@ -213,7 +209,7 @@ internal sealed partial class PipelineChange(
             _changes.Add("all tables are copied again, with the other digits of their times");
         sink.Set(Pair.OfPolicies(request).Given());
         var endsTopics = request.NoTopics == true && capture.Changes.ContainsKey(JournalProperties.WritesTopics.Name);
-        var sinks = CaptureControl.SinksOf(connectors, stored.Status.Capture).Except([stored.Name]).ToList();
+        var sinks = CaptureControl.PlainSinksOf(connectors, stored.Status.Capture).ToList();
         if (endsTopics && sinks.Count > 0)
             throw new PipelineException(RefusalKind.Conflict,
                 $"these connectors read the topics of {stored.Name}: {NameList.Of(sinks)}", "delete them first");
@@ -295,9 +291,10 @@ internal sealed partial class PipelineChange(
             _found.AddRange(await rules.CheckNewNamesAsync(capture, tables.Except(added), cancellation));
 
         _found.AddRange(await CheckTablesAsync(survey, tables, copied));
-        if (capture[JournalProperties.WritesTopics] && _ownLists is not { HidesColumns: true })
+        var own = OwnTopics.Of(stored.Name, stored.Sink, stored.Capture);
+        if (own is not null || (HasCapturesTopics && _ownLists is not { HidesColumns: true }))
             _found.AddRange(tables.Where(it => before.Includes(it.Listed) && it.HidesMore(before, after))
-                .Select(it => OfEarlierValues(it.Names.Topic)));
+                .Select(it => OfEarlierValues(own?.Rename(it.Names.Topic) ?? it.Names.Topic)));
         _addsTables = added.Count > 0;
         var schema = _addsTables ? await PlanAddedAsync(capture, sink, added, tables) : new SchemaPlan();
         return WithTables(plan, tables, copied) with { Before = schema.Before, After = schema.After };
@@ -397,12 +394,12 @@ internal sealed partial class PipelineChange(
             HasOtherSource = _hasOtherSource,
             MovedReader = _hasOtherTarget ? stored.Name : null,
         };
-        facts = facts with { Edits = facts.Edits.Add(Before.Name, capture.Changes) };
+        facts = facts.Editing(Before.Name, capture.Changes);
         if (sink is not null)
         {
             after = after.Setting(stored.Name, sink.Changed)
                 .Resetting(stored.Name, TargetProperties.OfDefinition(_wanted).Keys);
-            facts = facts with { Edits = facts.Edits.Add(stored.Name, sink.Changes) };
+            facts = facts.Editing(stored.Name, sink.Changes);
         }
 
         if (RepairOf(capture) is { } repair)

@@ -130,20 +130,33 @@ public sealed class PipelineControl(IConnectors connectors)
     {
         var stored = new StoredPipeline(connectors, name);
         var capture = stored.Status.Capture;
-        var removal = new PipelineRemoval(connectors);
+        var removal = new PipelineRemoval(connectors) { KeepsTopics = keepsCapture };
         if (keepsCapture || stored.Capture.Count == 0 || stored.OtherReader is not null)
         {
+            if (!keepsCapture && EndingWriterOf(stored) is { } writer)
+                await RequireNoReaderAsync(name, CaptureControl.PlainSinksOf(connectors, writer), writer, cancellation);
             await removal.DeleteReaderAsync(name, capture, stored.Version);
             return removal.Outcome;
         }
-        if (CaptureControl.SinksOf(connectors, capture).FirstOrDefault(sink => sink != name) is { } reader)
-            throw new PipelineException(RefusalKind.Conflict, $"connector {reader} reads the topics of {name}",
-                "delete that connector first, or give --keep-capture");
-        if (SqlReaderOf is not null && await SqlReaderOf(capture, cancellation) is { } relation)
-            throw new PipelineException(RefusalKind.Conflict, $"\"{relation}\" in SQL reads the topics of {name}",
-                "drop it first, or give --keep-capture");
+        await RequireNoReaderAsync(name, CaptureControl.SinksOf(connectors, capture), capture, cancellation);
         await removal.DeleteCaptureAsync(await connectors.ConfigAsync(capture, cancellation), name, stored.Version);
         return removal.Outcome;
+    }
+
+    /// <summary>The connector whose topics end with a pipeline although its capture stays; null if none do.</summary>
+    private static string? EndingWriterOf(StoredPipeline stored) => stored.Status.HasOwnTopics ? stored.Name
+        : stored.Capture.Count > 0 && JournalProperties.HasTopics(stored.Capture)
+            && stored.Record.Served.Select(it => it.Key).SequenceEqual([stored.Name]) ? stored.Status.Capture : null;
+
+    private async Task RequireNoReaderAsync(
+        string name, IEnumerable<string> sinks, string writer, CancellationToken cancellation)
+    {
+        if (sinks.FirstOrDefault(sink => sink != name) is { } reader)
+            throw new PipelineException(RefusalKind.Conflict, $"connector {reader} reads the topics of {name}",
+                "delete that connector first, or give --keep-capture");
+        if (SqlReaderOf is not null && await SqlReaderOf(writer, cancellation) is { } relation)
+            throw new PipelineException(RefusalKind.Conflict, $"\"{relation}\" in SQL reads the topics of {name}",
+                "drop it first, or give --keep-capture");
     }
 
     /// <summary>Copies the tables of a source in SQL again.</summary>

@@ -16,10 +16,17 @@ public static class PipelineLinks
                 SourceProperties.OffsetsTopicOf(prefix)]
             : [];
 
-    /// <summary>The capture of a pipeline with --no-topics; null for any other connector.</summary>
+    /// <summary>The capture of a pipeline that has none of the capture's topics; null for any other connector.
+    /// </summary>
     public static string? DirectCaptureOf(IConnectors connectors, string connector) =>
-        connectors.Properties(connector)?.GetValueOrDefault(PipelineSettings.CaptureProperty) is { } capture
-        && connectors.Properties(capture)?.GetValueOrDefault(JournalProperties.WritesTopics.Name) == "false"
-            ? capture
-            : null;
+        connectors.Properties(connector) is { } sink && new PipelineSettings(sink).Capture is { } capture
+        && connectors.Properties(capture) is { } source
+        && !(JournalProperties.HasTopics(source) && TopicOptions.IsServedBy(capture, sink)) ? capture : null;
+
+    /// <summary>The streams that write topics themselves. Those begin with a stream's name and a dot.</summary>
+    public static IEnumerable<string> WritingStreams(IConnectors connectors) =>
+        connectors.States.Select(it => it.Name).Where(name => OwnTopics.AreOf(connectors.Properties(name)));
+
+    public static IEnumerable<string> CheckpointTopics(IConnectors connectors) =>
+        WritingStreams(connectors).Select(OwnTopics.CheckpointsOf);
 }

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using Millrace.Connect;
+using Millrace.Connect.Config;
 
 namespace Millrace.Pipelines.Control;
 
@@ -33,6 +34,11 @@ public sealed record PipelinePlan(string Name, bool Exists)
 
     /// <summary>Whether a new pipeline continues from the position that its target has under its name.</summary>
     public bool ContinuesTarget { get; init; }
+
+    /// <summary>Whether a new capture writes the tables' topics as a plain connector does.</summary>
+    [JsonIgnore]
+    public bool CreatesDebeziumTopics => this is { SharedCapture: null, Connectors: [var capture, ..] }
+        && JournalProperties.HasTopics(capture) && !capture.ContainsKey(JournalProperties.Events.Name);
 
     /// <exception cref="ConnectorException">A finding is an error.</exception>
     internal void RequireNoError()

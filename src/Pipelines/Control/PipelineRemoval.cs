@@ -1,4 +1,5 @@
 using Millrace.Connect;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
@@ -24,6 +25,9 @@ internal sealed class PipelineRemoval(IConnectors connectors)
     /// <summary>What stays in the databases.</summary>
     public List<string> Warnings { get; } = [];
 
+    /// <summary>Whether topics stay that no reader writes any longer.</summary>
+    public bool KeepsTopics { get; init; }
+
     public RemovalOutcome Outcome => new(Warnings, LeavesWork: Warnings.Count > _advice);
 
     /// <summary>Deletes a pipeline whose capture stays.</summary>
@@ -46,21 +50,37 @@ internal sealed class PipelineRemoval(IConnectors connectors)
         }
     }
 
-    /// <summary>A capture whose readers have their own lists drops what only a deleted one has wanted.</summary>
+    /// <summary>A capture drops the tables, columns and topics that only a deleted reader has wanted.</summary>
     /// <param name="gone">A reader in SQL that the record may still have.</param>
     public async Task NarrowAsync(string capture, string? gone = null)
     {
-        if (connectors.Properties(capture) is not { } properties
-            || !ReaderLists.ReadersIn(properties).Any(reader => reader == (gone ?? reader)))
+        if (connectors.Properties(capture) is not { } properties)
             return;
-        var scheme = connectors.Plugins.SourceOf(await connectors.ConfigAsync(capture, CancellationToken.None));
-        string[] lists =
-            [TableSelection.PropertyOf(scheme), .. DerivedProperties.ColumnLists, JournalProperties.Readers.Name];
+        var hasLists = ReaderLists.ReadersIn(properties).Any(reader => reader == (gone ?? reader));
+        var hasOtherKinds = connectors.States.Select(it => connectors.Properties(it.Name)).Any(sink =>
+            sink?.GetValueOrDefault(PipelineSettings.CaptureProperty) == capture
+            && !TopicOptions.IsServedBy(capture, sink));
+        if (!hasLists && !hasOtherKinds && !properties.ContainsKey(JournalProperties.Streams.Name))
+            return;
+        var config = await connectors.ConfigAsync(capture, CancellationToken.None);
+        var scheme = connectors.Plugins.SourceOf(config);
+        var written = connectors.States.Where(it => it.Name == capture).SelectMany(TopicsOf).ToList();
+        string[] derived =
+        [
+            TableSelection.PropertyOf(scheme), .. DerivedProperties.ColumnLists, JournalProperties.Readers.Name,
+            JournalProperties.Streams.Name,
+        ];
+        var endsTopics = false;
 
         // The record no longer has a deleted pipeline, so it takes what the capture has for that one as overrides.
-        await new CaptureStore(connectors, capture, scheme).ChangeAsync(
-            record => (gone is null ? record : record.With(gone, reader: null)).Resetting(capture, lists),
-            new CaptureFacts(Guid.NewGuid()));
+        await new CaptureStore(connectors, capture, scheme).ChangeAsync(record =>
+        {
+            var rest = (gone is null ? record : record.With(gone, reader: null)).Resetting(capture, derived);
+            endsTopics = JournalProperties.HasTopics(properties) && !rest.Readers.IsEmpty && !rest.Served.Any();
+            return endsTopics ? rest.Setting(capture, TopicOptions.OfNoTopics) : rest;
+        }, new CaptureFacts(Guid.NewGuid()));
+        if (endsTopics)
+            await DeleteTopicsAsync(config, written, config[CaptureProperties.TopicPrefix]);
     }
 
     /// <summary>
@@ -120,9 +140,12 @@ internal sealed class PipelineRemoval(IConnectors connectors)
     private async Task DeleteSinkAsync(string pipeline, ConnectorConfig? capture, long? version)
     {
         var sink = await ConfigOrNullAsync(pipeline);
+        var written = connectors.States.Where(it => it.Name == pipeline).SelectMany(it => it.ActiveTopics).ToList();
         PipelineException.ThrowIf(await connectors.DeleteAsync(pipeline, dropSlot: false, version));
         if (sink is not null)
             await PipelineGroup.DeleteAsync(sink, connectors.BootstrapServers);
+        if (sink is not null && capture is not null && OwnTopics.Of(pipeline, sink.Given, capture.Given) is { } own)
+            await DeleteTopicsAsync(own.WriterOf(capture, sink), written, own.CapturePrefix);
         using var timeout = new CancellationTokenSource(TargetTimeout);
         try
         {
@@ -134,6 +157,22 @@ internal sealed class PipelineRemoval(IConnectors connectors)
             Warnings.Add("the target may keep the pipeline's position, and foreign keys or triggers that are suspended "
                 + $"or not validated: {(timeout.IsCancellationRequested ? "it took too long" : failure.Message)}");
         }
+    }
+
+    /// <summary>Deletes the topics that a stream or a capture has stopped writing. A capture keeps its journal.
+    /// </summary>
+    private async Task DeleteTopicsAsync(ConnectorConfig writer, List<string> written, string logicalName)
+    {
+        using var topics = new PipelineTopics(writer, connectors.BootstrapServers) { LogicalName = logicalName };
+        var schemas = written.Select(topic => topic.Split('.')).Where(parts => parts.Length > 2).Select(it => it[1]);
+        var own = await topics.OwnAsync(schemas.Distinct(), written, Warnings, CancellationToken.None);
+        own.RemoveAll(topic => !topics.IsOfStream && topics.IsInternal(topic));
+        var isRead = connectors.States.Any(it => it.Type == ConnectorType.Sink && it.ActiveTopics.Intersect(own).Any()
+            && connectors.Properties(it.Name)?.ContainsKey(PipelineSettings.CaptureProperty) != true);
+        var kept = own.FindAll(topic => (KeepsTopics || isRead) && !topics.IsInternal(topic));
+        await topics.DeleteAsync([.. own.Except(kept)], CancellationToken.None);
+        if (kept.Count > 0)
+            Warnings.Add($"these topics stay, but get no more changes: {NameList.Of(kept)}");
     }
 
     private async Task<ConnectorConfig?> ConfigOrNullAsync(string connector)

@@ -22,6 +22,8 @@ namespace Millrace.Pipelines.Control;
 internal sealed partial class PipelineSetup(
     IConnectors connectors, PipelineRequest request, CancellationToken cancellation)
 {
+    private const string StreamSuffix = "_events";
+
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(20);
 
@@ -45,7 +47,7 @@ internal sealed partial class PipelineSetup(
     private TargetProperties Pair =>
         new((SourceScheme)_source.Scheme, (TargetScheme)_target.Scheme) { Tenancy = TenancyOptions.Of(request) };
 
-    private CaptureSetup Captures => new(connectors, _source, request, CaptureReader.Pipeline);
+    private CaptureSetup Captures => new(connectors, _source, request, Pair.Target);
 
     private DatabaseIdentities Identities => new(connectors, cancellation);
 
@@ -70,31 +72,41 @@ internal sealed partial class PipelineSetup(
             }.RunAsync(isDryRun));
     }
 
-    /// <summary>Only a new stream gets the default format, so that a repeated command keeps the stored one.</summary>
-    private PipelineSetup WithDefaults() => Pair.IsStream && request.Events is null
-        ? new(connectors, request with { Events = TopicOptions.Json }, cancellation)
-        : this;
+    /// <summary>Only a new pipeline gets the server's defaults, so that a repeated command keeps the stored ones.
+    /// </summary>
+    private PipelineSetup WithDefaults()
+    {
+        var server = connectors.Plugins.Context.Compatibility;
+        var full = request with { Compatibility = server.NameToStore(request.Compatibility) };
+        var writesOnRequest = server.OfObject(full.Compatibility).WritesTopicsOnRequest;
+        if (Pair.IsStream || (writesOnRequest && TopicOptions.AreRequestedBy(request)))
+            full = full with { Events = TopicOptions.EventsFor(request, isOfSql: false) };
+        return new(connectors, full, cancellation) { IsWayBack = IsWayBack };
+    }
 
     private async Task<PipelinePlan> CreateAsync(bool isDryRun)
     {
-        var shared = await Captures.FindSharedAsync(cancellation);
-        var name = ChooseName(needsCapture: shared is null);
+        var choice = await Captures.ChooseAsync(mayWiden: !IsWayBack, cancellation);
+        var shared = choice.Shared;
+        var (name, prefix) = ChooseNames(choice);
         var session = Pair.OfSession(connectors.Plugins, name, _target);
         PipelineException.ThrowIf(connectors.Authorize(session));
-        var prefix = shared?.TopicPrefix ?? name;
-        var source = CaptureOf(prefix);
+        var source = CaptureOf(prefix, choice.Topics);
         var capture = Captures.Admit(source);
         await new CaptureChecks(connectors, capture).ConnectAsync(remedy: null, cancellation);
         await Identities.RequireTwoAsync(capture, _target);
-        source = source.With(await NamingAsync(capture, shared?.Properties));
-        capture = Captures.Admit(source);
+        source = source.With(await NamingAsync(capture, choice));
+        var definition = await DefineAsync(capture) with { Topics = choice.Topics };
+        var own = choice.Topics == TopicOptions.Own ? new OwnTopics(name, prefix, definition) : null;
+
+        // The checks of the source depend on the events that are made of its changes.
+        capture = Captures.Admit(own is null ? source : source.With(own.Form));
         var survey = SourceSurvey.For(connectors.Plugins, capture, Pair, request);
         var tables = await survey.TablesAsync(cancellation);
         _found.AddRange(
             [.. tables.SelectMany(survey.Check), .. await survey.CheckNamesAsync(Given, tables, cancellation)]);
 
         _found.AddRange(AskAboutTimes(tables));
-        var definition = await DefineAsync(capture);
         var sink = WithRules(SinkOf(session, prefix, tables), definition, tables, checkpoint: null);
         PipelineException.ThrowIf(connectors.Authorize(sink));
         var (schema, checkpoint) = await PlanTargetAsync(sink, capture, tables);
@@ -115,8 +127,9 @@ internal sealed partial class PipelineSetup(
             .CheckAsync(capture, tables, copied: checkpoint is null ? tables : [], cancellation));
         _found.AddRange(CheckStore(sink, capture, tables));
         _found.AddRange(new RuleOptions(request).KeptOf(PipelineDefinition.RulesOf(sink).Values));
-        await CheckCaptureAsync(
-            capture, tables, schema, isShared: shared is not null, continues: checkpoint is not null);
+        await CheckCaptureAsync(capture, tables, schema, choice, continues: checkpoint is not null);
+        if (own is not null)
+            await CheckOwnTopicsAsync(own.WriterOf(capture, connectors.Resolve(sink).Config));
         if (shared is null)
             source = new PasswordFile(_source, request.SourcePasswordFile).Refer(connectors, source, _found);
         sink = new PasswordFile(_target, request.TargetPasswordFile).Refer(connectors, sink, _found);
@@ -135,7 +148,7 @@ internal sealed partial class PipelineSetup(
 
         if (shared is not null)
             await ReleasedPipelines.AddJournalAsync(connectors, shared.Name, CancellationToken.None);
-        await StoreAsync(capture.Name, shared is null ? source.With(StartAt(checkpoint)) : null, name, sink);
+        await StoreAsync(choice, source.With(StartAt(checkpoint)), name, sink);
         if (!IsWayBack)
             await AwaitReportAsync(name);
         return plan;
@@ -152,15 +165,18 @@ internal sealed partial class PipelineSetup(
     }
 
     /// <summary>Stores the record and the new connectors at once.</summary>
-    /// <param name="source">Null if the capture exists.</param>
+    /// <param name="source">The properties of a new capture.</param>
     private Task StoreAsync(
-        string capture, Dictionary<string, string>? source, string name, Dictionary<string, string> sink)
+        CaptureChoice choice, Dictionary<string, string> source, string name, Dictionary<string, string> sink)
     {
+        var capture = source[CaptureProperties.Name];
         var facts = new CaptureFacts(Guid.NewGuid())
             .Creating(name, sink, IsWayBack ? TargetState.Paused : TargetState.Started);
-        if (source is not null)
-            facts = facts.Creating(capture, source, TargetState.Started);
         var reader = new ReaderRecord(PipelineDefinition.Parse(sink[PipelineDefinition.Property]), Pair.Target);
+        if (choice is { MayWiden: true, Shared.Properties: var present })
+            return Captures.JoinAsync(capture, name, reader, facts.Editing(capture, NeedsBeyond(present)));
+        if (choice.Shared is null)
+            facts = facts.Creating(capture, source, TargetState.Started);
         return new CaptureStore(connectors, capture, Pair.Source)
             .ChangeAsync(record => record.With(name, reader), facts);
     }
@@ -196,9 +212,14 @@ internal sealed partial class PipelineSetup(
         where Pair.Source.HasSeventhDigit(field.Schema)
         select (table.Listed, field.Name));
 
-    private Dictionary<string, string> CaptureOf(string prefix)
+    /// <summary>The properties that the target needs of a capture, and that an existing one lacks.</summary>
+    private Dictionary<string, string?> NeedsBeyond(IReadOnlyDictionary<string, string> capture) =>
+        Pair.Source.PipelinePropertiesFor(Pair.Target).Where(it => it.Value.Length > 0 && !capture.ContainsKey(it.Key))
+            .ToDictionary(it => it.Key, string? (it) => it.Value);
+
+    private Dictionary<string, string> CaptureOf(string prefix, string? topics)
     {
-        var source = Captures.PropertiesOf(prefix, Pair.Target);
+        var source = Captures.PropertiesOf(prefix, topics);
         if (Pair.Source.HasDefinitions && Pair.Source.Name != Pair.Target.Name)
             source[MigrationProperties.Backfill.Name] = "always";
         return source;
@@ -206,14 +227,16 @@ internal sealed partial class PipelineSetup(
 
     /// <summary>What else decides a capture's tables and topics. Other targets name their tables by the topics.
     /// </summary>
-    private async Task<Dictionary<string, string>> NamingAsync(
-        ConnectorConfig capture, IReadOnlyDictionary<string, string>? shared)
+    private async Task<Dictionary<string, string>> NamingAsync(ConnectorConfig capture, CaptureChoice choice)
     {
         var suffixes = JournalProperties.TopicSuffixes.Name;
-        if (shared is not null)
+        if (choice.Shared?.Properties is { } shared)
+        {
+            var joined = choice.MayWiden ? shared.With(NeedsBeyond(shared).Given()) : shared;
             return Pair.Source.PipelinePropertiesFor(Pair.Target).Keys.Append(suffixes)
-                .ToDictionary(name => name, name => shared.GetValueOrDefault(name, ""));
-        if (!Pair.HasDefinitions)
+                .ToDictionary(name => name, name => joined.GetValueOrDefault(name, ""));
+        }
+        if (!Pair.HasDefinitions && choice.Topics != TopicOptions.Own)
             return [];
         var tables = await new SourceSurvey(connectors.Plugins, capture).NamesAsync(cancellation);
         return new() { [suffixes] = TopicSuffixes.For(tables.Select(table => (table.Schema, table.Name))) };
@@ -294,8 +317,17 @@ internal sealed partial class PipelineSetup(
         new StorePlan(connectors, Pair, connectors.Resolve(sink).Config, PipelineDefinition.Of(sink, capture.Given))
             .Check(capture, tables);
 
+    /// <summary>A new capture's checks have found the same topics if it has the stream's name.</summary>
+    private async Task CheckOwnTopicsAsync(ConnectorConfig writer)
+    {
+        using var topics = new PipelineTopics(writer, connectors.BootstrapServers);
+        if (!_found.Exists(it => it.Name == CaptureChecks.TopicsFinding)
+            && await topics.NamesAsync(cancellation) is [_, ..] names)
+            _found.Add(CaptureChecks.OfExistingTopics(names, CaptureReader.Pipeline));
+    }
+
     private async Task CheckCaptureAsync(
-        ConnectorConfig capture, List<SurveyedTable> tables, SchemaPlan schema, bool isShared, bool continues)
+        ConnectorConfig capture, List<SurveyedTable> tables, SchemaPlan schema, CaptureChoice choice, bool continues)
     {
         var checks = new CaptureChecks(connectors, capture)
         {
@@ -303,8 +335,8 @@ internal sealed partial class PipelineSetup(
             MayFollowCascades = Pair.FindsRows,
             LacksKey = !Pair.ChecksKeyless && tables.Exists(table => !table.HasKey),
         };
-        var found = isShared ? await checks.OfSharedAsync(cancellation) : await checks.OfNewAsync(cancellation);
-        var mayGetTrigger = request.EventTrigger ?? (!isShared && Pair.HasDefinitions);
+        var found = await checks.OfAsync(choice, cancellation);
+        var mayGetTrigger = request.EventTrigger ?? (choice.Shared is null && Pair.HasDefinitions);
         if (mayGetTrigger && await Pair.Source.CheckEventTriggerAsync(capture, cancellation) is { } trigger)
             found.Add(trigger);
         if (TargetScheme.DeliversEvents(Pair.Target.Name)
@@ -357,21 +389,35 @@ internal sealed partial class PipelineSetup(
         return await new TargetChecks(connectors, Pair, session).CheckpointAsync(cancellation) is not null;
     }
 
-    private string ChooseName(bool needsCapture)
+    /// <summary>
+    /// A stream with its own topics leaves the database's name to the capture and a pipeline, so that each gets
+    /// the same name in any order.
+    /// </summary>
+    private (string Pipeline, string CapturePrefix) ChooseNames(CaptureChoice choice)
     {
         var taken = connectors.States.Select(connector => connector.Name).ToHashSet();
+        var hasOwnTopics = choice.Topics == TopicOptions.Own;
         if (request.Name is { } given)
         {
             if (!ValidName().IsMatch(given))
                 throw new ConnectorException("the pipeline's name is not valid",
                     "use up to 40 lower-case letters, digits, _ and -, and begin with a letter or digit");
-            return IsFree(given) ? given : throw new PipelineException(RefusalKind.Conflict,
-                $"the name {given} is taken by another pipeline or connector", "give another --name");
+            return IsFree(given) ? (given, choice.Shared?.TopicPrefix ?? given)
+                : throw new PipelineException(RefusalKind.Conflict,
+                    $"the name {given} is taken by another pipeline or connector", "give another --name");
         }
 
-        return CaptureSetup.FreeName(_source.Database, fallback: "copy", IsFree);
+        var name = CaptureSetup.FreeName(_source.Database, "copy", IsFree, hasOwnTopics ? StreamSuffix : "");
+        return (name, choice.Shared?.TopicPrefix
+            ?? (hasOwnTopics ? CaptureSetup.FreeName(_source.Database, "copy", Captures.IsFree) : name));
 
-        bool IsFree(string name) => !taken.Contains(name) && (!needsCapture || Captures.IsFree(name));
+        bool IsFree(string name)
+        {
+            var isPrefixOfOwnCapture = choice.Shared is { } shared && shared.TopicPrefix == name
+                && !JournalProperties.HasTopics(shared.Properties);
+            var needsPrefix = choice.Shared is null || (hasOwnTopics && !isPrefixOfOwnCapture);
+            return !taken.Contains(name) && (!needsPrefix || Captures.IsFree(name));
+        }
     }
 
     [GeneratedRegex(@"\A[a-z0-9][a-z0-9_-]{0,39}\z")]

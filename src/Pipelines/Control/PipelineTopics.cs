@@ -13,7 +13,8 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Pipelines.Control;
 
-/// <summary>The topics of a pipeline's source, as its connector may see them.</summary>
+/// <summary>The topics of a pipeline's source or of a stream, as its connector may see them.</summary>
+/// <param name="source">A capture, or the result of <see cref="OwnTopics.WriterOf"/>.</param>
 internal sealed class PipelineTopics(ConnectorConfig source, string bootstrapServers) : IDisposable
 {
     /// <summary>A day less than the topics' min.compaction.lag.ms, which leaves a new reader that day.</summary>
@@ -21,6 +22,13 @@ internal sealed class PipelineTopics(ConnectorConfig source, string bootstrapSer
 
     private readonly RequestRouter _router = new(source.ClientSettings(bootstrapServers));
     private readonly string _prefix = source.Given[CaptureProperties.TopicPrefix] + ".";
+
+    /// <summary>The name that the events have for their source.</summary>
+    public string LogicalName { get; init; } = source.Given[CaptureProperties.TopicPrefix];
+
+    private string Checkpoints => OwnTopics.CheckpointsOf(source.Name);
+
+    public bool IsOfStream => source[KafkaProperties.OffsetStorageTopic] == Checkpoints;
 
     private bool HasRowTopics => JournalProperties.EventsOf(source.Given) is not null;
 
@@ -89,17 +97,19 @@ internal sealed class PipelineTopics(ConnectorConfig source, string bootstrapSer
             if (fetched.SelectMany(data => data.Records).FirstOrDefault(it => !it.ValueBytes.IsNull) is not { } first)
                 continue;
             if (HasRowTopics && first.Header("__debezium.context.connectorLogicalName") is { } writer)
-                return Encoding.UTF8.GetString(writer) != source[CaptureProperties.TopicPrefix];
+                return Encoding.UTF8.GetString(writer) != LogicalName;
             var change = ChangeEvent.Parse(first.Value);
-            return change.Source("name") != source[CaptureProperties.TopicPrefix]
+            return change.Source("name") != LogicalName
                 || change.Table is not var (schema, table) || new TopicNaming(source).TopicOf(schema, table) != topic;
         }
         return false;
     }
 
     /// <summary>A capture that began without a journal keeps its position in a topic that others share.</summary>
-    private bool IsInternal(string topic)
+    public bool IsInternal(string topic)
     {
+        if (IsOfStream)
+            return topic == Checkpoints;
         var name = source[CaptureProperties.TopicPrefix];
         var isOffsets = topic == SourceProperties.OffsetsTopicOf(name)
             && topic == source[KafkaProperties.OffsetStorageTopic]

@@ -69,7 +69,7 @@ internal sealed class PseudonymPlan(
             .Select(it => $"{table.Listed}.{it.Name}")).ToList();
         if (excluded.Count > 0)
             found.Add(Hint("columns_excluded", $"--allow-columns excludes {NameList.Of(excluded)}", "none is needed"));
-        if (capture[JournalProperties.WritesTopics])
+        if (capture[JournalProperties.WritesTopics] || capture[JournalProperties.Streams].Count > 0)
             found.Add(Hint("column_in_topics", "only the target has the rules, so the tables' topics have clear values",
                 "give --no-topics, or restrict who may read the topics"));
         return found;

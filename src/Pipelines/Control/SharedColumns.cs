@@ -11,7 +11,7 @@ namespace Millrace.Pipelines.Control;
 /// <summary>Checks a change after which a capture has columns that some of its readers hide.</summary>
 internal static class SharedColumns
 {
-    /// <summary>Returns the warnings about the tables' topics, which have all that the capture has.</summary>
+    /// <summary>Returns the warnings about the tables' topics, which have all that their readers take.</summary>
     /// <exception cref="PipelineException">A reader could not hide a column.</exception>
     public static List<Finding> Check(
         SourceScheme scheme, IReadOnlyDictionary<string, string> before, ConnectorConfig after, StoredPipeline altered)
@@ -26,13 +26,16 @@ internal static class SharedColumns
                 + "--adopt, which keeps the target's rows");
         if (!after[JournalProperties.WritesTopics])
             return [];
-        RequireStreamsMasks(after, altered.Record);
-        var own = ReaderLists.ShownAgainst(after.Given, altered.Name).ToList();
-        var ofOthers = readers.SelectMany(it => ReaderLists.ShownAgainst(after.Given, it)
-            .Except(ReaderLists.ShownAgainst(before, it))).Except(own).ToList();
+        var topics = ReaderLists.PropertiesFor(after.Given, after.Name);
+        RequireStreamsMasks(topics, altered.Record);
+        var own = ReaderLists.ShownAgainst(topics, altered.Name).ToList();
+        var ofOthers = readers.SelectMany(it => ReaderLists.ShownAgainst(topics, it)
+            .Except(ReaderLists.ShownAgainst(ReaderLists.PropertiesFor(before, after.Name), it))).Except(own).ToList();
         List<Finding> found =
             [.. Warn(own, "still show", "this one hides"), .. Warn(ofOthers, "now show", "another one hides")];
-        if (altered.Status.IsStream && altered.OtherReader is { } other)
+        var sharesTopics =
+            altered.Status is { IsStream: true, HasOwnTopics: false } && altered.Record.Served.Count() > 1;
+        if (sharesTopics && altered.OtherReader is { } other)
             found.Add(new Finding("tables_in_topics",
                 $"{other} shares connector {after.Name}, so the topics also get each table that it takes",
                 "to end a table's events, leave the table out in each pipeline and source")
@@ -50,14 +53,14 @@ internal static class SharedColumns
     }
 
     /// <summary>A stream has only the topics, so a mask that they lack would hide nothing.</summary>
-    private static void RequireStreamsMasks(ConnectorConfig capture, CaptureRecord record)
+    private static void RequireStreamsMasks(IReadOnlyDictionary<string, string> topics, CaptureRecord record)
     {
-        foreach (var stream in record.Readers.Where(it => it.Value.Target is StreamScheme).Select(it => it.Key))
+        foreach (var stream in record.Served.Where(it => it.Value.Target is StreamScheme).Select(it => it.Key))
         {
-            if (ReaderLists.ShownAgainst(capture.Given, stream).ToList() is [_, ..] shown)
+            if (ReaderLists.ShownAgainst(topics, stream).ToList() is [_, ..] shown)
                 throw new PipelineException(RefusalKind.Conflict,
                     $"the topics of stream {stream} would show {NameList.Of(shown)}, which the stream hides, because "
-                    + $"another reader of connector {capture.Name} takes that",
+                    + $"another reader of connector {record.Name} takes that",
                     "hide a column in the stream last, and show it there first. Or create a stream with another "
                     + "--name and its own options");
         }

@@ -31,9 +31,9 @@ public sealed class SourceCatalog
         IConnectors connectors, PipelineRequest request, CancellationToken cancellation)
     {
         var url = DatabaseUrl.OfSource(connectors.Plugins, request.Source ?? "", request.SourcePassword);
-        var setup = new CaptureSetup(connectors, url, request, CaptureReader.Pipeline);
+        var setup = new CaptureSetup(connectors, url, request, target: null);
         var prefix = request.Name ?? CaptureSetup.FreeName(url.Database, fallback: "copy", setup.IsFree);
-        return ListAsync(connectors, setup.Admit(setup.PropertiesOf(prefix, target: null)), cancellation);
+        return ListAsync(connectors, setup.Admit(setup.PropertiesOf(prefix, topics: null)), cancellation);
     }
 
     /// <summary>Lists a pipeline's source with its stored login, also the tables that it leaves out.</summary>

@@ -26,7 +26,7 @@ internal sealed class CutoverPhase : IAsyncDisposable
         var phase = new CutoverPhase
         {
             _leftAtTurn = isTurn ? report.Left : null,
-            _leavesPrograms = !pipeline.Connectors.Plugins.Context.Compatibility.CutoverRequiresEqualObjects,
+            _leavesPrograms = !pipeline.Context.Config.Compatibility.CutoverRequiresEqualObjects,
         };
         try
         {

@@ -164,6 +164,7 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
             Adopt = true,
             LowerCaseNames = definition.LowerCaseNames,
             NoTopics = true,
+            Compatibility = context.Config.Compatibility.Column.Name,
             AllowDrops = definition.AllowDrops,
             OnDropTable = WithoutKeep(definition.OnDropTable),
             OnDropColumn = WithoutKeep(definition.OnDropColumn),

@@ -29,6 +29,12 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
     /// <summary>The row filters and target names, by the tables' full names.</summary>
     public ImmutableDictionary<string, TableRule> Rules { get; init; } = [];
 
+    /// <summary>
+    /// <see cref="TopicOptions.None"/> or <see cref="TopicOptions.Own"/>. Null if its tables are in its capture's
+    /// topics, where that writes any.
+    /// </summary>
+    public string? Topics { get; init; }
+
     public static ImmutableDictionary<string, TableRule> RulesOf(IReadOnlyDictionary<string, string> sink) =>
         sink.TryGetValue(Property, out var json) ? Parse(json).Rules : [];
 

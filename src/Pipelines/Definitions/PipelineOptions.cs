@@ -146,11 +146,11 @@ public abstract record PipelineOptions
         Example = "as in the source", SinkProperty = Tenancy.SchemaProperty)]
     public string? TargetSchema { get; init; }
 
-    [Option(21, "Write no topics of change events for the tables.", Label = "Write no topics", InSql = true,
-        NeedsTarget = true)]
+    [Option(21, "Write no topics of change events for the tables, as is the default with compatibility 0.7.",
+        Label = "Write no topics", InSql = true, NeedsTarget = true)]
     public bool? NoTopics { get; init; }
 
-    [Option(21, "The format of the topics' events, which cannot change later. A stream has json by default: "
+    [Option(21, "Write a topic for each table in this format, which cannot change later. A stream has json by default: "
         + "Debezium's envelope with plain, exact values.", Choices = "json|debezium|avro|protobuf|cloudevents",
         HasDefault = false, Label = "Format of the events", Example = "json, debezium, avro, protobuf or cloudevents",
         InSql = true, CaptureProperty = TopicOptions.EventsProperty)]
@@ -236,6 +236,11 @@ public abstract record PipelineOptions
         HasDefault = false, Label = "Steady comparison", Example = "report, repair or off",
         SinkProperty = PipelineSettings.CompareProperty)]
     public string? Compare { get; init; }
+
+    [Option(46, "The release whose defaults it keeps; by default the server's setting at its creation.",
+        Choices = "0.3|0.5|0.6|0.7", HasDefault = false, Label = "Defaults of release", Example = "the server's",
+        InSql = true)]
+    public string? Compatibility { get; init; }
 
     /// <summary>A record would print the passwords of a request.</summary>
     public sealed override string ToString() => GetType().Name;

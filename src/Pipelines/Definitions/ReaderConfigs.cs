@@ -13,6 +13,18 @@ internal static class ReaderConfigs
         this IConnectors connectors, string capture, string reader, CancellationToken cancellation) =>
         (await connectors.ConfigAsync(capture, cancellation)).For(reader, connectors.Plugins);
 
+    /// <summary>The configuration with which a capture or a stream writes the tables' topics.</summary>
+    /// <param name="writer">The capture itself, or a stream with <see cref="OwnTopics"/>.</param>
+    public static async Task<ConnectorConfig> TopicsConfigAsync(
+        this IConnectors connectors, string capture, string writer, CancellationToken cancellation)
+    {
+        var config = await connectors.ConfigForAsync(capture, writer, cancellation);
+        if (writer == capture)
+            return config;
+        var sink = await connectors.ConfigAsync(writer, cancellation);
+        return OwnTopics.Of(writer, sink.Given, config.Given)?.WriterOf(config, sink) ?? config;
+    }
+
     /// <summary>Returns the capture's own configuration unless the reader has its own lists.</summary>
     /// <exception cref="ConnectorException">The reader cannot have its masks.</exception>
     public static ConnectorConfig For(this ConnectorConfig capture, string reader, ConnectorPlugins plugins)

@@ -8,7 +8,7 @@ namespace Millrace.Pipelines.Definitions;
 /// <summary>
 /// The tables and masks of a shared capture's readers. The capture has what any of them wants. Once their wishes have
 /// differed, its property journal.readers has the lists of each, even of a last one: the journal may still have what
-/// the others have wanted. Pure.
+/// the others have wanted. The capture's own name stands for its topics, once a reader does without them. Pure.
 /// </summary>
 internal static class ReaderLists
 {
@@ -51,10 +51,13 @@ internal static class ReaderLists
             return findings;
         var (own, shared) = (new TableSelection(lists), new TableSelection(capture));
         return [.. findings.Where(it => it.Table is not { } table || Has(own, table) || !Has(shared, table))];
+    }
 
-        // A full name may begin with its database, which lists do not have.
-        static bool Has(TableSelection selection, string table) =>
-            selection.Includes(table) || selection.Includes(table.Split('.', 2)[^1]);
+    /// <summary>Returns the test of whether a reader takes a table that its capture has, by its full name.</summary>
+    public static Func<string, bool> SelectionOf(IReadOnlyDictionary<string, string> capture, string reader)
+    {
+        var own = Of(capture, reader) is { } lists ? new TableSelection(lists) : null;
+        return table => own is null || Has(own, table);
     }
 
     public static IEnumerable<string> ReadersIn(IReadOnlyDictionary<string, string> capture) => Parse(capture).Keys;
@@ -76,6 +79,10 @@ internal static class ReaderLists
         .. readers.SelectMany(reader => reader.ExcludeColumns).Distinct(StringComparer.OrdinalIgnoreCase)
             .Where(column => readers.All(it => Lacks(it, column, it.ExcludeColumns))),
     ];
+
+    /// <summary>A full name may begin with its database, which lists do not have.</summary>
+    private static bool Has(TableSelection selection, string table) =>
+        selection.Includes(table) || selection.Includes(table.Split('.', 2)[^1]);
 
     private static IEnumerable<string> ColumnsIn(IReadOnlyDictionary<string, string> capture, params string[] lists) =>
         lists.SelectMany(list => SourceProperties.ColumnsIn(capture, list)).OfType<string>();

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Millrace.Base.Config;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
@@ -177,6 +178,8 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
         [PipelineSettings.ModesProperty] = definition.SourceName is not null
             || definition.Rules.Values.Any(rule => rule.Mode is not null) ? "true" : "",
         [PipelineSettings.PseudonymsProperty] = definition is { Pseudonym: [], AllowColumns: [] } ? "" : "true",
+        [PipelineSettings.TopicsProperty] = definition.Topics ?? "",
+        [Compatibility.Setting] = definition.Compatibility ?? "",
         [PipelineSettings.FromProperty] = definition.Source.Address,
         [PipelineSettings.ToProperty] = definition.Target.Address,
         [PipelineDefinition.Property] = definition.Encode(),

@@ -71,8 +71,10 @@ internal sealed class ExplainControl(IConnectors connectors, IReadOnlyList<SqlTa
             var ofSql = WithRules(sql.Forecast, new TableRules(scheme, sql.Source.AsSink()));
             await AddAsync(SqlSource.ReaderPrefix + sql.Name, lists, sql.Tables, ofSql);
         }
-        if (capture[JournalProperties.WritesTopics])
-            await AddAsync("topics", capture, stored.Status.Tables, (_, migration) => OfTopics(migration, capture));
+        var writer = stored.Status.HasOwnTopics ? stored.Name : capture.Name;
+        var topics = await connectors.TopicsConfigAsync(capture.Name, writer, cancellation);
+        if (topics[JournalProperties.WritesTopics] && stored.Definition.Topics != TopicOptions.None)
+            await AddAsync("topics", topics, stored.Status.Tables, (_, migration) => OfTopics(migration, topics));
         return new Explanation(isCheap, [.. costs.OrderBy(cost => cost.Line)], [.. NotesOf(stored)]);
 
         async Task AddAsync(string reader, ConnectorConfig config, IEnumerable<PipelineTable> known, Forecast forecast)

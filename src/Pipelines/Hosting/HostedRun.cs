@@ -135,10 +135,15 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             IsOfOwnSource = (other, token) =>
                 new DatabaseIdentities(host.Connectors, token).IsOfSourceAsync(other, config, source),
         };
-        var isPipeline = Sql is null && name != capture;
+        var own = OwnTopics.Of(name, config.Given, source.Given);
+        if (own is not null)
+            Progress.TopicOf = own.Rename;
+        var writesTopics = name == capture || own is not null;
+        var isPipeline = Sql is null && !writesTopics;
         var kept = isPipeline ? await context.Kept.ReadAsync(cancellation) : null;
         var database = ((ICapturePlugin)plugins.Of(source.Given)).CopySourceOf(source, context.Log);
-        Target = await (Sql?.Open ?? OpenTargetAsync)(context, cancellation);
+        Target = await (writesTopics ? TopicsTarget.OpenAsync(plugins, context, own, cancellation)
+            : (Sql?.Open ?? OpenSinkAsync)(context, cancellation));
         var journal = JournalOf(source);
         var scheme = plugins.SourceOf(source);
         var rules = new TableRules(scheme, Sql?.Source.AsSink() ?? config.Given);
@@ -151,14 +156,14 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             Cutover = mark,
             Kept = kept,
             Sharing = isPipeline ? host.CopyPartners.OfTarget(source, database)
-                : Sql is null ? host.CopyPartners.OfTopics(source, database, host.Connectors) : null,
+                : name == capture ? host.CopyPartners.OfTopics(source, database, host.Connectors) : null,
             Mark = (found, token) => _state.MarkAsync(name, found, token),
             IsUndone = (id, token) => UndoneCutover.IsNotedAsync(context, id, token),
             IsStillSafe = async token => isPipeline && await IsStillSafeAsync(context, token),
             Hidden = isPipeline ? [.. HidingOptionsOf(source), .. pseudonyms.Hidden] : [],
             Lists = isPipeline ? ListsOf(source) : null,
             Reselect = new Reselection(plugins, source).RunAsync,
-            Deletions = DeletionsOf(context),
+            Deletions = DeletionsOf(context, writesTopics),
             SourceName = isPipeline ? SourceNameOf(context) : null,
             SnapshotLimitOf = table => SnapshotLimits.Find(source, table, Listed(table)),
             Rules = rules.All,
@@ -168,7 +173,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             RequireCopyable = Sql is null ? _ => { } : it => SnapshotLimits.RequireNone(source, it, Listed(it)),
             IsCaptureBusy = IsCaptureBusy,
             IsOutdated = token => IsOutdatedAsync(source, token),
-            TakeOver = token => Sql is not null ? Task.FromResult<Takeover?>(null)
+            TakeOver = token => Sql is not null || own is not null ? Task.FromResult<Takeover?>(null)
                 : name == capture ? Handover.OfTopicsAsync(plugins, context, journal, token)
                 : Handover.OfSinkAsync(plugins, context, journal, token),
         };
@@ -220,7 +225,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         return new StoreSession(store, sink, database, context) { Rules = rules }.Around(target, limits);
     }
 
-    /// <summary>The tables' topics restart with their capture, and always have all that it has.</summary>
+    /// <summary>The capture's topics restart with it, so their lists need no watch.</summary>
     private IJournal JournalOf(ConnectorConfig source) => name == capture ? host.Connectors.JournalOf(source)
         : new FilteredJournal(
             host.Connectors.JournalOf(source), _ => new ListsWatch(host.Connectors, name, source).CheckAsync);
@@ -234,13 +239,12 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     }
 
     /// <summary>SQL's tables equal their source, and no user adds rows to them or to the tables' topics.</summary>
-    private DeletionRule DeletionsOf(TargetContext context) => Sql is not null ? new()
-        : name == capture ? new() { SkipsDeletes = context.Deletions.SkipsDeletes } : context.Deletions;
+    private DeletionRule DeletionsOf(TargetContext context, bool writesTopics) => Sql is not null ? new()
+        : writesTopics ? new() { SkipsDeletes = context.Deletions.SkipsDeletes } : context.Deletions;
 
-    private async Task<ITarget> OpenTargetAsync(TargetContext context, CancellationToken cancellation)
+    private async Task<ITarget> OpenSinkAsync(TargetContext context, CancellationToken cancellation)
     {
-        if (host.Connectors.Plugins.Of(context.Config.Given) is not SinkPlugin { Sink: var sink })
-            return await TopicsTarget.OpenAsync(host.Connectors.Plugins, context, cancellation);
+        var sink = ((SinkPlugin)host.Connectors.Plugins.Of(context.Config.Given)).Sink;
         var watchesLateWrites = WatchesLateWrites(context.Config);
         var target = await SinkTarget.OpenAsync(sink, context, cancellation);
         if (watchesLateWrites)

@@ -175,7 +175,7 @@ internal sealed class JournalConnector(
         var readers = connectors.States.Select(it => it.Name).Where(name => name == source.Name
             ? source[JournalProperties.WritesTopics]
             : connectors.Properties(name)?.GetValueOrDefault(PipelineSettings.CaptureProperty) == source.Name
-                && !TopicOptions.IsStream(connectors.Properties(name)));
+                && !TopicOptions.IsStreamOfCapture(connectors.Properties(name)));
         using var state = new StateTopic(source, connectors.BootstrapServers);
         if (source[CaptureProperties.UsedBySql])
             readers = readers.Concat(await state.ReadersAsync(SqlSource.ReaderPrefix, cancellation));

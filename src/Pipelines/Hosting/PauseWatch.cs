@@ -1,7 +1,6 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Hosting;
 
@@ -19,7 +18,7 @@ internal sealed class PauseWatch(PipelineHost host, string reader, string captur
         var isOfTopics = reader == capture;
         if (isOfTopics && host.Connectors.Properties(capture)?.ContainsKey(CaptureProperties.UsedBySql) == true)
             return false;
-        var deciding = host.Connectors.States.Where(it => isOfTopics ? IsPipeline(it) : it.Name == capture).ToList();
+        var deciding = host.Connectors.States.Where(it => isOfTopics ? IsServed(it) : it.Name == capture).ToList();
 
         // A connector that moves to another node has no known state.
         return _wasPaused = deciding.Count > 0
@@ -29,8 +28,8 @@ internal sealed class PauseWatch(PipelineHost host, string reader, string captur
     /// <summary>The topics are a stream's target, so they get no changes once it and all other readers are paused.
     /// </summary>
     public bool AreTopicsPaused() => IsPaused() && host.Connectors.States
-        .Any(it => IsPipeline(it) && TopicOptions.IsStream(host.Connectors.Properties(it.Name)));
+        .Any(it => IsServed(it) && TopicOptions.IsStreamOfCapture(host.Connectors.Properties(it.Name)));
 
-    private bool IsPipeline(ConnectorReport sink) =>
-        host.Connectors.Properties(sink.Name)?.GetValueOrDefault(PipelineSettings.CaptureProperty) == capture;
+    private bool IsServed(ConnectorReport sink) =>
+        TopicOptions.IsServedBy(capture, host.Connectors.Properties(sink.Name));
 }

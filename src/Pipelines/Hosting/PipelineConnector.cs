@@ -71,21 +71,23 @@ internal sealed class PipelineConnector(
         using var state = new StateTopic(capture, connectors.BootstrapServers);
         using var journal = connectors.JournalOf(capture);
         using var backlog = new Backlog(journal);
-        if (TopicOptions.IsStream(config.Given))
+        if (TopicOptions.IsStreamOfCapture(config.Given))
         {
             await WatchTopicsAsync(capture.Name, state, backlog, cancellation);
             return;
         }
 
         using var group = new PipelineGroup(config, connectors.BootstrapServers);
+        var hasOwnTopics = OwnTopics.AreOf(config.Given);
+        var isServed = TopicOptions.IsServedBy(capture.Name, config.Given);
         for (; ; await Task.Delay(Interval, cancellation))
         {
             var tasks = connectors.States.FirstOrDefault(it => it.Name == config.Name)?.Tasks;
             var live = tasks is [{ Detail: { } packed }] ? RunReport.Unpack(packed) : null;
             if ((live ?? await state.ReportOfAsync(config.Name, cancellation)) is not { } report)
                 continue;
-            if (JournalProperties.EventsOf(capture.Given) is not null)
-                report = report.RoutedBy(ReportOf(capture.Name)?.Topics);
+            if (hasOwnTopics || (isServed && JournalProperties.EventsOf(capture.Given) is not null))
+                report = report.RoutedBy(hasOwnTopics ? null : ReportOf(capture.Name)?.Topics);
             Show(report, detail: live is null ? report.Pack() : null, backlog);
             if (Environment.TickCount64 >= _groupDueAtMs && ReachedOf(report, capture, backlog) is { Count: > 0 } at)
                 await ReportToGroupAsync(group, at, journal, cancellation);
@@ -135,9 +137,10 @@ internal sealed class PipelineConnector(
     private Dictionary<string, long> ReachedOf(RunReport report, ConnectorConfig capture, Backlog backlog)
     {
         // Until the first checkpoint, the group may have the offsets from which a released sink is taken over.
-        if (report.Position is not { Offset: var offset })
+        if (report.Position is not { Offset: var offset } || TopicOptions.IsStream(config.Given))
             return [];
-        if (connectors.Properties(capture.Name)?.GetValueOrDefault(JournalProperties.WritesTopics.Name) == "false")
+        if (!TopicOptions.IsServedBy(capture.Name, config.Given)
+            || !JournalProperties.HasTopics(connectors.Properties(capture.Name) ?? capture.Given))
             return new() { [capture[JournalProperties.Topic]] = Math.Max(offset, backlog.EmptyUpTo(table: null)) };
         var reached = new Dictionary<string, long>();
         foreach (var table in report.Tables)

@@ -66,7 +66,8 @@ public sealed class PipelineHost : IPipelineHost
     }
 
     public IConnectorTask CreateTask(ConnectorConfig config, ConnectorOutput output) =>
-        TopicOptions.IsStream(config.Given) ? new StreamTask() : new PipelineTask(this, config, output);
+        OwnTopics.AreOf(config.Given) ? new OwnTopicsTask(this, config, output)
+        : TopicOptions.IsStream(config.Given) ? new StreamTask() : new PipelineTask(this, config, output);
 
     public async Task<long> VerifyAsync(string pipeline, Action<string> report, CancellationToken cancellation)
     {

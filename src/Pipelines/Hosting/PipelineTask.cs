@@ -51,20 +51,8 @@ internal sealed class PipelineTask : IConnectorTask
     {
         get
         {
-            var (isLoaded, report) = (_run.IsLoaded, _run.Progress.Report);
-            var state = report.Phase switch
-            {
-                RunPhase.Failed => "FAILED",
-                RunPhase.Retrying => "RESTARTING",
-                _ => "RUNNING",
-            };
-            return new TaskReport(0, state, report.Problem)
-            {
-                Failure = report.Phase == RunPhase.Failed ? report.Failure : null,
-                Written = report.Written,
-                Retries = report.Retries,
-                Detail = isLoaded ? _packed.Of(report) : null,
-            };
+            var isLoaded = _run.IsLoaded; // Read first, so that the report is not one from before the load.
+            return _packed.OfTask(_run.Progress.Report, isLoaded);
         }
     }
 

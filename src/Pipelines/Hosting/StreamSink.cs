@@ -8,8 +8,8 @@ using Millrace.Pipelines.Products;
 namespace Millrace.Pipelines.Hosting;
 
 /// <summary>
-/// The sink of a stream. It stores the definition, the rights and the pause, as every pipeline's sink does. It writes
-/// nothing, because the capture writes the topics.
+/// The sink of a stream. It stores the definition, the rights and the pause, as every pipeline's sink does. It opens
+/// no session, because the capture or an <see cref="OwnTopicsTask"/> writes the topics.
 /// </summary>
 public sealed class StreamSink : ISink
 {

@@ -2,7 +2,8 @@ using Millrace.Connect.Runtime;
 
 namespace Millrace.Pipelines.Hosting;
 
-/// <summary>The task of a <see cref="StreamSink"/>, which only shows that the stream is not paused.</summary>
+/// <summary>The task of a stream whose capture writes the topics. It only shows that the stream is not paused.
+/// </summary>
 internal sealed class StreamTask : IConnectorTask
 {
     public TaskReport Report { get; } = new(0, "RUNNING");

@@ -24,12 +24,19 @@ internal sealed class ListsWatch(IConnectors connectors, string reader, Connecto
             return entries;
 
         // In a cluster, this node may not have heard of the change, so the stored configuration decides.
-        var present = await connectors.ConfigForAsync(seen.Name, reader, cancellation);
-        return ListsOf(present).SetEquals(ListsOf(seen)) ? entries : throw new OutdatedSessionException();
+        var shared = await connectors.ConfigAsync(seen.Name, cancellation);
+        var present = shared.For(reader, connectors.Plugins);
+        var isCurrent = (seen.OwnLists, present.OwnLists) switch
+        {
+            (null, null) => true,
+            (null, _) => HasSeenLists(present) && HasSeenLists(shared), // A running copy need not begin again.
+            (_, var own) => own is not null && HasSeenLists(present),
+        };
+        return isCurrent ? entries : throw new OutdatedSessionException();
     }
 
-    private static HashSet<KeyValuePair<string, string>> ListsOf(ConnectorConfig capture) =>
-        capture.OwnLists is null ? [] : [.. new Selection(capture, stored: null).Current];
+    private bool HasSeenLists(ConnectorConfig capture) =>
+        new Selection(capture, stored: null).Current.ToHashSet().SetEquals(new Selection(seen, stored: null).Current);
 
     private bool IsShared() => connectors.Properties(seen.Name) is { } capture
         && (capture.ContainsKey(JournalProperties.Readers.Name) || capture.ContainsKey(CaptureProperties.UsedBySql.Name)

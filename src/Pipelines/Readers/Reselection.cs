@@ -36,7 +36,12 @@ internal sealed class Reselection(ConnectorPlugins plugins, ConnectorConfig capt
         var state = cursor.State;
         state = state.Deselect([.. state.Tables.Keys.Where(table => !own.Selects(table))]);
         if (state.CopiesAll is not null)
+        {
+            if (!state.HasCopied)
+                await AwaitRestartAsync(cursor, cancellation);
             return state;
+        }
+
         var captured = await cursor.Parts.Journal.StateAtAsync(cursor.Position, cancellation);
         if ((state.OwnLists ?? (captured is null ? null : CaptureState.ListsIn(captured))) is not { } earlier)
             return state.Order(null, "the tables and masks that the target was written with are not known");

@@ -1,5 +1,6 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 
@@ -12,17 +13,22 @@ internal static class TopicResyncs
     public static Dictionary<string, long> Of(IConnectors connectors)
     {
         var (states, latest) = (connectors.States, new Dictionary<string, long>());
-        foreach (var capture in states.Where(it => it.Reached is not null))
+        foreach (var pipeline in states)
         {
-            if (connectors.Properties(capture.Name) is not { } properties
+            var sink = connectors.Properties(pipeline.Name);
+            if (sink?.GetValueOrDefault(PipelineSettings.CaptureProperty) is not { } capture
+                || connectors.Properties(capture) is not { } properties
                 || RepairRequest.AllOf(properties).FindAll(it => it.IsResync) is not [_, ..] requests)
                 continue;
-            var finished = CaptureReport.Of(capture).Topics?.RepairId;
-            var pipelines = states.Where(it =>
-                connectors.Properties(it.Name)?.GetValueOrDefault(PipelineSettings.CaptureProperty) == capture.Name);
-            foreach (var topic in pipelines.SelectMany(it => it.Topics))
+            var run = OwnTopics.AreOf(sink) ? RunReport.Of(pipeline)
+                : states.Where(it => it.Name == capture && it.Reached is not null)
+                    .Select(it => CaptureReport.Of(it).Topics).FirstOrDefault();
+            if (run is not { Phase: RunPhase.Following })
+                continue;
+            foreach (var topic in pipeline.Topics)
             {
-                if (requests.FindLast(it => it.Id <= finished && it.Tables?.Contains(topic.Table) != false) is { } last)
+                if (requests.FindLast(it => it.Id <= run.RepairId && it.Tables?.Contains(topic.Table) != false)
+                    is { } last)
                     latest[topic.Topic] = last.Id;
             }
         }

@@ -31,6 +31,10 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
     /// <summary>Writes a command in the form that the run's user types.</summary>
     public Func<RemedyCommand, string> Render { get; init; } = command => command.Quoted();
 
+    /// <summary>Gives the name under which the run writes a table's topic. Set it before the first state is shown.
+    /// </summary>
+    public Func<string, string> TopicOf { get; set; } = topic => topic;
+
     public TimeProvider Time => time;
 
     public long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -288,7 +292,7 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
         from table in tables.OrderBy(it => it.Key, StringComparer.Ordinal)
         where table.Value.Phase != TablePhase.Deselected
         let copy = table.Value.IsDue ? _copies.GetValueOrDefault(table.Key) : null
-        select new PipelineTable(table.Key, table.Value.Names?.Topic)
+        select new PipelineTable(table.Key, table.Value.Names is { } names ? TopicOf(names.Topic) : null)
         {
             State = (table.Value.Phase, copy) switch
             {

@@ -21,7 +21,9 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
 
     public RunReport Run => field ??= ReportedRun.RoutedBy(Capture.Topics);
 
-    public CaptureReport Capture { get; } = CaptureReport.Of(source);
+    /// <summary>Without the run of the capture's topics, if those are for other readers.</summary>
+    public CaptureReport Capture => field ??= IsServed ? CaptureReport.Of(source)
+        : CaptureReport.Of(source) with { Topics = null, MigrationsTopic = null, PackedTopics = null };
 
     /// <summary>Whether the capture does work that a pause of this pipeline is to end.</summary>
     public bool OutlastsPause => Capture.IsCopying || WritesStream;
@@ -65,8 +67,9 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
                 Snapshot = !Run.HasCopied ? null
                     : copied.Count > 0 ? NameList.Of(copied.ConvertAll(it => it.Name)) : source.Snapshot,
                 Tables = tables,
-                Events = JournalProperties.EventsOf(SourceProperties),
-                MigrationsTopic = Capture.MigrationsTopic,
+                Events = IsServed ? JournalProperties.EventsOf(SourceProperties) : Own?.Events,
+                MigrationsTopic = Own?.Migrations ?? Capture.MigrationsTopic,
+                HasOwnTopics = Own is not null,
                 Warnings = [.. noticed.Select(finding => $"{finding.Problem}. Fix: {finding.Cure}")],
                 Findings = findings,
                 History = Run.History,
@@ -77,12 +80,16 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
 
     private bool IsStream => TopicOptions.IsStream(SinkProperties);
 
+    private bool IsServed => !SinkProperties.ContainsKey(PipelineSettings.TopicsProperty);
+
+    private OwnTopics? Own => field ??= OwnTopics.Of(sink.Name, SinkProperties, SourceProperties);
+
     /// <summary>A stream's history is its sink's, which hides it from a caller who may not read the rows.</summary>
     private RunReport ReportedRun => IsStream && Capture.RunOfStream() is { } live
         ? live with { History = RunReport.Of(sink).History }
         : RunReport.Of(sink);
 
-    private bool WritesStream => IsStream && source.State == "RUNNING" && !Capture.AreTopicsPaused;
+    private bool WritesStream => IsStream && IsServed && source.State == "RUNNING" && !Capture.AreTopicsPaused;
 
     private long RequestedRepair => RepairRequest.AllOf(SourceProperties).LastOrDefault()?.Id ?? 0;
 
@@ -185,11 +192,14 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
         var ofSink = sink.Findings.Where(_ => !RunReport.IsIn(sink)).Select(it => it with { IsAccepted = false });
         return
         [
-            .. source.Findings.Select(WithOwnName).Concat(ofSink).Union(Run.Findings).Where(it => !IsHarmless(it))
+            .. source.Findings.Except(OfOthersTopics()).Select(WithOwnName).Concat(ofSink).Union(Run.Findings)
+                .Where(it => !IsHarmless(it))
                 .Select(it => it.Name == TableCheck.Differs ? it with { IsWrong = true } : it) // As 0.5.0 stores it.
                 .Select(it => it.Accepting(accepted)),
         ];
     }
+
+    private IEnumerable<Finding> OfOthersTopics() => IsServed ? [] : CaptureReport.Of(source).Topics?.Findings ?? [];
 
     private bool IsCopying(RunReport run) =>
         !run.HasCopied || run.Phase is RunPhase.Copying or RunPhase.Indexing || run.RepairId < RequestedRepair;
@@ -197,7 +207,7 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
     private IEnumerable<PipelineTable> Tables()
     {
         var lags = sink.Topics.Where(topic => topic.Table is not null).ToLookup(topic => topic.Table);
-        var hasTopics = SourceProperties.GetValueOrDefault(JournalProperties.WritesTopics.Name) != "false";
+        var hasTopics = IsServed ? JournalProperties.HasTopics(SourceProperties) : Own is not null;
         var unfollowed = source.Findings.Select(WithOwnName).Select(UnfollowedTables.TableOf).OfType<PipelineTable>()
             .ToList();
         return Run.Tables.ExceptBy(unfollowed.Select(it => it.Name), it => it.Name).Select(table => table with

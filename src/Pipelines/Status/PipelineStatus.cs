@@ -56,6 +56,10 @@ public sealed record PipelineStatus(string Name, string State, string Source, st
     [JsonIgnore]
     public bool IsStream => Target == StreamScheme.Address;
 
+    /// <summary>Whether it is a stream that writes its topics itself, instead of its capture.</summary>
+    [JsonIgnore]
+    public bool HasOwnTopics { get; init; }
+
     /// <summary>After the first copy, the tables that are being read, whose rows the target may lack.</summary>
     public string? Snapshot { get; init; }
 

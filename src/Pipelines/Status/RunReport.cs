@@ -133,6 +133,15 @@ internal sealed record RunReport
         return this with { Tables = [.. routed] };
     }
 
+    /// <summary>Quiet topics store their position only once a minute, but they reach each progress mark.</summary>
+    public RunReport Reaching(JournalPosition? reached) => Phase != RunPhase.Following || reached is null ? this
+        : this with
+        {
+            Position = reached,
+            StoredPosition = StoredPosition ?? Position,
+            CurrentAtMs = Math.Max(CurrentAtMs, reached.CurrentAtMs),
+        };
+
     public string Pack()
     {
         var packed = StoredJson.WritePacked(this);
@@ -173,19 +182,6 @@ internal sealed record CaptureReport(bool IsStreaming, long ActiveAtMs, RunRepor
         source.Detail is { } json ? StoredJson.Read<CaptureReport>(json) : new(IsStreaming: false, 0, null);
 
     /// <summary>The topics' run as a stream's, without the findings, which the capture reports itself.</summary>
-    public RunReport? RunOfStream()
-    {
-        if (PackedTopics is null)
-            return null;
-
-        // Quiet topics store their position only once a minute, but they reach each progress mark.
-        var run = RunReport.Unpack(PackedTopics);
-        var reached = run.Phase == RunPhase.Following ? Topics?.Position : null;
-        return run with
-        {
-            Position = reached ?? run.Position,
-            CurrentAtMs = Math.Max(run.CurrentAtMs, reached?.CurrentAtMs ?? 0),
-            Findings = [],
-        };
-    }
+    public RunReport? RunOfStream() =>
+        PackedTopics is null ? null : RunReport.Unpack(PackedTopics).Reaching(Topics?.Position) with { Findings = [] };
 }

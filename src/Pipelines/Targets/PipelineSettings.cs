@@ -40,6 +40,9 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
     public const string PseudonymsProperty = "pipeline.pseudonyms";
     public const string PseudonymKeyProperty = "pipeline.pseudonym.secret";
 
+    /// <summary>Set if the capture's topics are not the pipeline's. Release 0.6.0 refuses it.</summary>
+    public const string TopicsProperty = "pipeline.topics";
+
     /// <summary>The value of <see cref="DropsProperty"/> while the user has not chosen.</summary>
     public const string DefaultDrops = "default";
 

@@ -22,6 +22,9 @@ internal sealed class ClearValuesReport(TargetContext context, TopicAccess acces
     private readonly ColumnRules _rules = new(context.Capture);
     private Dictionary<string, List<FormerTable>>? _formerTables;
 
+    /// <summary>The name that the events have for their source, if that is not the topics' prefix.</summary>
+    public string? LogicalName { get; init; }
+
     public async Task<ClearValues> BeginAsync(JournalTable table, CancellationToken cancellation)
     {
         var name = NameOf(table);
@@ -37,7 +40,10 @@ internal sealed class ClearValuesReport(TargetContext context, TopicAccess acces
         Func<string, ColumnRuleKind?>? ofField = null;
         if (RulesOf(name) is { } ruleOf)
             ofField = seen => columns[SchemaNames.Scrubbed(seen)].Append(seen).Select(ruleOf).Min();
-        return new ClearValues(context.Capture, name, ofField, new Dictionary<string, List<FormerTable>>());
+        return new ClearValues(context.Capture, name, ofField, new Dictionary<string, List<FormerTable>>())
+        {
+            Server = LogicalName ?? context.Capture[CaptureProperties.TopicPrefix],
+        };
     }
 
     /// <param name="values">Has got the records of the table's topic.</param>

@@ -17,7 +17,7 @@ using TopicCreator = Millrace.Connect.Sources.Io.Topics;
 namespace Millrace.Pipelines.Topics;
 
 /// <summary>
-/// Writes the topics of a capture with millrace.topics.events. Owned by one task. Invariants:
+/// Writes the topics of a capture with millrace.topics.events, or a stream's own. Owned by one task. Invariants:
 /// 1. A table's topic has only the events and tombstones of its rows. A copy deletes the rows of a truncate.
 /// 2. All events of a key are in one partition, and those without a key are in the first.
 /// </summary>
@@ -34,6 +34,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
     private readonly string _transactions = new TopicNaming(context.Capture).Transaction;
     private readonly string _migrations = new TopicNaming(context.Capture).Migrations;
     private readonly LargeEvents _large = new(router, context);
+    private readonly RowCounts _counts = new();
     private readonly TopicCreator _creator = new(router, context.Capture, context.Log)
     {
         Partitions = context.Capture[JournalProperties.Partitions],
@@ -42,6 +43,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
     /// <summary>The tables of which a row was too large since the last copy began.</summary>
     private readonly HashSet<string> _withOmissions = [];
     private readonly Dictionary<string, bool> _isCompacted = [];
+    private (string Journaled, string Written) _lastOther = ("", "");
     private volatile bool _awaitsCopy = routes.ByTable.Values.Any(route => route.IsOutdated);
 
     public EventFormat Format { get; } = FormatOf(context.Capture);
@@ -53,7 +55,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
 
     /// <summary>Returns the table with the topic that it has, which may not be that of its name.</summary>
     public JournalTable Routed(JournalTable table) =>
-        routes.Find(table.FullName) is { } route ? table with { Topic = route.Topic } : table;
+        table with { Topic = routes.Find(table.FullName)?.Topic ?? routes.NameOf(table.Topic) };
 
     /// <summary>Returns those of all followed tables that have no topic yet, or an outdated one.</summary>
     public List<string> FindOutdated(IEnumerable<JournalTable> followed)
@@ -148,15 +150,17 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
 
     private ValueTask WriteOtherAsync(ChangeEntry change, CancellationToken cancellation)
     {
-        var encoded = Format.EncodeOther(change.Topic, change.Record);
-        if (change.Topic == _transactions)
-            encoded = encoded with { Headers = TransactionHeaders };
+        if (change.Topic != _lastOther.Journaled)
+            _lastOther = (change.Topic, routes.NameOf(change.Topic));
+        var topic = _lastOther.Written;
+        var encoded = topic != _transactions ? Format.EncodeOther(topic, change.Record)
+            : Format.EncodeOther(topic, _counts.OfBoundary(change.Record)) with { Headers = TransactionHeaders };
         return output.WriteAsync(encoded, cancellation);
     }
 
     private async ValueTask WriteRowAsync(ChangeEntry change, JournalTable table, CancellationToken cancellation)
     {
-        var record = change.Record;
+        var record = _counts.OfRow(table, change.Record);
         var hasKey = !record.KeyBytes.IsNull;
         if (!hasKey && record.ValueBytes.IsNull)
             return; // A tombstone without a key removes nothing.
@@ -178,6 +182,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
     private async Task MigrateAsync(
         ChangeEntry change, JournalTable table, Migration migration, CancellationToken cancellation)
     {
+        _counts.Skip(table, change.Record);
         if (migration.IsDeparture)
             return;
         if (migration is { After: null } or { RenamesTable: true })
@@ -200,6 +205,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
     /// <summary>The rows to delete are known only from the topic, which lacks the open transaction so far.</summary>
     private async Task TruncateAsync(ChangeEntry change, JournalTable table, CancellationToken cancellation)
     {
+        _counts.Skip(table, change.Record);
         var route = await RouteAsync(table, !change.Record.KeyBytes.IsNull, cancellation);
         Outdate(table, "it was truncated, so its topic gets a delete for each former row");
         await AnnounceAsync(MigrationRecords.Truncate, change, route, cancellation);
@@ -255,10 +261,11 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
     /// <summary>A table has taken another's name, and the readers of that name's topic may expect its rows.</summary>
     private async Task WarnOfOtherTopicAsync(JournalTable table, TopicRoute route, CancellationToken cancellation)
     {
-        if (route.Topic == table.Topic || (await PartitionsAsync([table.Topic], cancellation)).Count == 0)
+        var usual = routes.NameOf(table.Topic);
+        if (route.Topic == usual || (await PartitionsAsync([usual], cancellation)).Count == 0)
             return;
         context.Found(new Finding(OtherTopicFinding,
-            $"the changes of {table.FullName} are in topic {route.Topic}. Topic {table.Topic} is that of an earlier "
+            $"the changes of {table.FullName} are in topic {route.Topic}. Topic {usual} is that of an earlier "
             + "table of this name", $"let the readers of {table.FullName} subscribe to {route.Topic}")
         { Severity = Severity.Hint, Table = table.FullName, IsOnlyOfTopic = true });
     }

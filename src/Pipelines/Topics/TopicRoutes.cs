@@ -49,6 +49,9 @@ internal sealed class TopicRoutes(ImmutableDictionary<string, TopicRoute> stored
     /// <summary>By the tables' full names. A change makes a new object.</summary>
     public ImmutableDictionary<string, TopicRoute> ByTable { get; private set; } = stored;
 
+    /// <summary>Gives the name under which a topic of the journal is written.</summary>
+    public Func<string, string> NameOf { get; init; } = topic => topic;
+
     public TopicRoute? Find(string table) => ByTable.TryGetValue(table, out var route) ? route : null;
 
     /// <summary>Gives a table without a topic the one of its name, with a number if a renamed table has that.</summary>
@@ -56,11 +59,12 @@ internal sealed class TopicRoutes(ImmutableDictionary<string, TopicRoute> stored
     {
         if (Find(table.FullName) is { } known)
             return known;
-        var topic = table.Topic;
+        var usual = NameOf(table.Topic);
+        var topic = usual;
         for (var number = 2; _taken.Contains(topic); number++)
         {
             var suffix = $"-{number}";
-            topic = table.Topic[..Math.Min(table.Topic.Length, TopicNaming.MaxLength - suffix.Length)] + suffix;
+            topic = usual[..Math.Min(usual.Length, TopicNaming.MaxLength - suffix.Length)] + suffix;
         }
         return Set(table.FullName, new TopicRoute(topic, Partitions: 0));
     }

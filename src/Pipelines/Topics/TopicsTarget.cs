@@ -13,6 +13,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Running;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
@@ -21,7 +22,7 @@ namespace Millrace.Pipelines.Topics;
 
 /// <summary>
 /// The Debezium topics of a capture's tables, written as a plain connector writes them, or else as
-/// <see cref="RowTopics"/>. Invariants:
+/// <see cref="RowTopics"/>, as a stream's <see cref="OwnTopics"/> always are. Invariants:
 /// 1. A checkpoint is in the Kafka transaction of the changes before it, so each change is written once.
 /// 2. No record is committed after a plain connector's before the <see cref="PlainEnd"/> is.
 /// </summary>
@@ -34,6 +35,7 @@ internal sealed class TopicsTarget : ITarget
     /// <summary>How often any other progress mark is stored, so that the journal can be trimmed.</summary>
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMinutes(1);
     private readonly TargetContext _context;
+    private readonly OwnTopics? _own;
     private readonly TopicAccess _access;
     private readonly RequestRouter _router;
     private readonly TopicsOutput _output;
@@ -51,8 +53,10 @@ internal sealed class TopicsTarget : ITarget
     private volatile bool _mayNeedCopy = true;
     private long _storedAt;
 
-    private TopicsTarget(SourceKind kind, TargetContext context)
+    private TopicsTarget(SourceKind kind, TargetContext context, OwnTopics? own)
     {
+        _own = own;
+        context = own is null ? context : context with { Capture = own.WriterOf(context.Capture, context.Config) };
         _context = context with { BootstrapServers = context.Capture.BootstrapServers ?? context.BootstrapServers };
         _access = kind.Access(context.Capture, _context.BootstrapServers);
         _router = new RequestRouter(context.Capture.ClientSettings(_context.BootstrapServers));
@@ -87,12 +91,13 @@ internal sealed class TopicsTarget : ITarget
 
     private string? Events => JournalProperties.EventsOf(_context.Capture.Given);
 
+    /// <param name="own">Null for the capture's topics.</param>
     public static Task<ITarget> OpenAsync(
-        ConnectorPlugins plugins, TargetContext context, CancellationToken cancellation)
+        ConnectorPlugins plugins, TargetContext context, OwnTopics? own, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
         return Task.FromResult<ITarget>(
-            new TopicsTarget(((CapturePlugin)plugins.Of(context.Capture.Given)).Kind, context));
+            new TopicsTarget(((CapturePlugin)plugins.Of(context.Capture.Given)).Kind, context, own));
     }
 
     /// <summary>Counts this session's records, and those that wait here or in the capture. Thread-safe.</summary>
@@ -114,7 +119,8 @@ internal sealed class TopicsTarget : ITarget
 
     public async Task<Checkpoint?> ClaimAsync(CancellationToken cancellation)
     {
-        await AwaitJournalAsync(cancellation);
+        if (_own is null)
+            await AwaitJournalAsync(cancellation);
         _output.Activity = "the position of the tables' topics is being read";
         await _output.GuardAsync(async stop =>
         {
@@ -125,7 +131,10 @@ internal sealed class TopicsTarget : ITarget
         }, cancellation);
         _output.Activity = null;
         if (Events is not null)
-            _rows = new RowTopics(_context, _output, _router, new TopicRoutes(_output.Durable?.Stored.Routes ?? []));
+        {
+            var routes = new TopicRoutes(_output.Durable?.Stored.Routes ?? []) { NameOf = NameOf };
+            _rows = new RowTopics(_context, _output, _router, routes);
+        }
         if (_output.Durable is not var (position, state))
             return null;
         _topics.Ids = state.TopicIds.ToImmutableDictionary();
@@ -191,7 +200,7 @@ internal sealed class TopicsTarget : ITarget
             return new RowTopicsCopy(order, rows, _output, _router)
             {
                 Context = _context,
-                Hidden = new ClearValuesReport(_context, _access),
+                Hidden = new ClearValuesReport(_context, _access) { LogicalName = _own?.CapturePrefix },
                 Switch = stop =>
                 {
                     _topics.Restore(tables.Select(table => table.Topic));
@@ -238,6 +247,8 @@ internal sealed class TopicsTarget : ITarget
             await Task.Delay(JournalSearch.PauseAfter(attempt), cancellation);
     }
 
+    private string NameOf(string journaled) => _own?.Rename(journaled) ?? journaled;
+
     private JournalTable Routed(JournalTable table) => _rows?.Routed(table) ?? table;
 
     private string TopicOf(TopicLag captured) => _rows?.Routes.Find(captured.Table ?? "")?.Topic ?? captured.Topic;
@@ -253,7 +264,7 @@ internal sealed class TopicsTarget : ITarget
                 $"the tables' topics were written as {state.Events ?? "a plain connector's"}, and the format of a "
                 + "topic cannot change",
                 $"restore the former options, or delete {NameList.Of(existing)}, which are then written again");
-        topics.UnionWith(Core.TargetState.Parse(state.Tables).NamesOf(_ => true).Select(table => table.Topic));
+        topics.UnionWith(Core.TargetState.Parse(state.Tables).NamesOf(_ => true).Select(it => NameOf(it.Topic)));
         _topics.Ids = topics.ToImmutableDictionary(topic => topic, string? (_) => null);
     }
 

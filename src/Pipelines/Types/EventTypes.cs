@@ -23,7 +23,9 @@ public sealed record EventTypes(string Language, string Text, string? Warning)
     {
         name ??= "*";
         PipelineOptions.CheckList("tables", [name]);
-        var capture = await connectors.ConfigAsync(pipeline.Capture, cancellation);
+        var reader = TopicOptions.IsServedBy(pipeline.Capture, connectors.Properties(pipeline.Name))
+            ? pipeline.Capture : pipeline.Name;
+        var capture = await connectors.ConfigForAsync(pipeline.Capture, reader, cancellation);
         var all = await new SourceSurvey(connectors.Plugins, capture).TablesAsync(cancellation);
         var pattern = TableSelection.PatternOf(name, TableSelection.TableParts);
         var chosen = all.FindAll(table => pattern.IsMatch(table.Listed) || table.Names.FullName == name);

@@ -167,8 +167,8 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
 
     private async Task<VerificationPass> NewPassAsync(CancellationToken cancellation)
     {
-        // The topics have the tables and columns of all readers of their capture.
-        var reader = Status.IsStream ? Status.Capture : name;
+        // A capture's topics have the tables and columns of all readers that they serve.
+        var reader = Status is { IsStream: true, HasOwnTopics: false } ? Status.Capture : name;
         var capture = await connectors.ConfigForAsync(Status.Capture, reader, cancellation);
         var config = await connectors.ConfigAsync(name, cancellation);
         return new VerificationPass(connectors, capture, config, TimeShare);
@@ -196,7 +196,8 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
         unread = [.. unread.Union(byMode[true].Select(table => table.Table.Names))];
         if (Status is { IsStream: true, Tables: var followed })
         {
-            using var topics = new StreamComparison(pass);
+            var own = OwnTopics.Of(name, pass.Config.Given, pass.Capture.Given);
+            using var topics = new StreamComparison(pass, own?.WriterOf(pass.Capture, pass.Config) ?? pass.Capture);
             await topics.RunAsync(followed, [.. unread.Select(table => table.FullName)], cancellation);
         }
         else if (unread.Count > 0)

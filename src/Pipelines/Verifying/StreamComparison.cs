@@ -3,6 +3,7 @@ using Millrace.Client.Routing;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Io;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Topics;
 
@@ -13,11 +14,12 @@ namespace Millrace.Pipelines.Verifying;
 /// 1. The view has every change of the records that were written before it was opened.
 /// 2. The rows of later records are not judged. The view is closed before those are awaited.
 /// </summary>
-internal sealed class StreamComparison(VerificationPass pass) : IDisposable
+/// <param name="writer">See <see cref="ReaderConfigs.TopicsConfigAsync"/>.</param>
+internal sealed class StreamComparison(VerificationPass pass, ConnectorConfig writer) : IDisposable
 {
     private readonly DigestStore _digests = new();
     private readonly RequestRouter _router =
-        new(pass.Capture.ClientSettings(pass.Capture.BootstrapServers ?? pass.Connectors.BootstrapServers));
+        new(writer.ClientSettings(writer.BootstrapServers ?? pass.Connectors.BootstrapServers));
 
     /// <summary>The topics as they were before the view, by the tables' full names.</summary>
     private readonly Dictionary<string, (string Name, Dictionary<int, OffsetRange> Ranges)> _topics = [];
@@ -54,7 +56,7 @@ internal sealed class StreamComparison(VerificationPass pass) : IDisposable
     private async Task<Dictionary<string, ComparedRows>> CompareWithViewAsync(
         HashSet<string> tables, CancellationToken cancellation)
     {
-        var format = RowTopics.FormatOf(pass.Capture);
+        var format = RowTopics.FormatOf(writer);
         var compared = new Dictionary<string, ComparedRows>();
         await using var view = await pass.Source.CopySourceOf(pass.Capture, _ => { })
             .OpenViewAsync(1, pass.Position?.Source, cancellation);

@@ -14,7 +14,7 @@ public readonly struct PlainEvent(IReadOnlyList<KeyValuePair<string, byte[]?>> h
 {
     /// <summary>
     /// The header with a JSON array of the old row's fields that have the source's values, unless all have. Only a
-    /// capture with millrace.topics.events writes it.
+    /// capture that feeds topics of rows writes it.
     /// </summary>
     public const string OldFieldsHeader = "__millrace.before.fields";
 

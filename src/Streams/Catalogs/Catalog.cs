@@ -146,6 +146,10 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
     /// <summary>Returns the server's connector that writes a stream or table; null if there is none.</summary>
     internal TopicSource? ConnectorOf(Relation relation) => ConnectorOf(relation, SourceOf);
 
+    /// <summary>Names an object that needs the topics of a source connector; null if there is none.</summary>
+    internal string? ReaderOf(string connector) => Entries.Values.FirstOrDefault(it =>
+        RelationOf(it).Connector() is { IsForSourceWithoutTopics: false } source && source.Name == connector)?.Name;
+
     internal static TopicSource? ConnectorOf(Relation relation, Func<string, TopicSource?> sourceOf) =>
         sourceOf(relation.Topic!) is { } source && (relation.HasChangeEvents || source.WritesRowsTo(relation.Topic!))
             ? source : null;

@@ -323,8 +323,11 @@ public sealed record SourceCapture(string Connector, IReadOnlyList<string> Decla
 
     public DatabaseFacts? Facts { get; init; }
 
-    /// <summary>Its pipeline's definition, which only that reads; null if an earlier release has created it.</summary>
+    /// <summary>Its pipeline's definition; null if an earlier release has created it.</summary>
     public string? Definition { get; init; }
+
+    /// <summary>Whether its tables have no topics, even if the capture writes some for another reader.</summary>
+    internal bool LacksTopics => Definition is { } json && JsonElement.Parse(json).TryGetProperty("topics", out _);
 
     /// <summary>The statements that have changed that definition, without their logins.</summary>
     public IReadOnlyList<string>? Statements { get; init; }

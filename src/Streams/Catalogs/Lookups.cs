@@ -76,8 +76,16 @@ internal sealed class Lookups(Catalog catalog, int depth, int generation)
 
     /// <summary>A source's table always has a connector, so its absence is a state of that.</summary>
     private static Func<TopicSource?> ConnectorOf(
-        Relation relation, Func<string, TopicSource?> sourceOf, string? captured) =>
-        () => Catalog.ConnectorOf(relation, sourceOf) ?? (captured is null ? null : TopicSource.Missing(captured));
+        Relation relation, Func<string, TopicSource?> sourceOf, SourceCapture? capture)
+    {
+        if (capture is null)
+            return () => Catalog.ConnectorOf(relation, sourceOf);
+        var lacksTopics = new Lazy<bool>(() => capture.LacksTopics);
+        return () => (Catalog.ConnectorOf(relation, sourceOf) ?? TopicSource.Missing(capture.Connector)) with
+        {
+            IsForSourceWithoutTopics = lacksTopics.Value,
+        };
+    }
 
     private Relation Load(CatalogEntry entry)
     {
@@ -100,7 +108,7 @@ internal sealed class Lookups(Catalog catalog, int depth, int generation)
             relation = SourceMeanings.OfTable(relation, database, entry);
         return relation with
         {
-            Connector = ConnectorOf(relation, catalog.SourceOf, capture?.Connector),
+            Connector = ConnectorOf(relation, catalog.SourceOf, capture),
             Divergence = entry.Divergence,
         };
     }

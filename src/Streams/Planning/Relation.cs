@@ -218,7 +218,7 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     /// <summary>A topic that its source does not write would look like a table without rows.</summary>
     internal void RequireWrittenTopic(Position at = default)
     {
-        if (Source is not null && Connector() is { HasOnlyRowEvents: true })
+        if (Source is not null && Connector() is { HasOnlyRowEvents: true, OmitsTopics: false })
             throw SqlException.Unsupported(
                 $"reading the topic of \"{Name}\", whose source has the option events or partitions,", at,
                 "Create a materialized view of only that table, and read the view.");
@@ -226,7 +226,7 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
             return;
         var source = Source is null ? "NAME" : SqlType.Quote(Source);
         throw new SqlException(SqlState.NotInPrerequisiteState,
-            $"the statement needs the topic of \"{Name}\", but connector {capture.Name} writes no topics", at)
+            $"the statement needs the topic of \"{Name}\", but connector {capture.Name} writes no topics for it", at)
         {
             Hint = $"Read a materialized view of the source, or run ALTER SOURCE {source} SET (no_topics = false);",
         };

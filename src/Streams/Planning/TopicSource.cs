@@ -26,8 +26,12 @@ public sealed record TopicSource(string Name, IReadOnlyDictionary<string, string
 
     public bool IsRunning => State == "RUNNING";
 
-    /// <summary>Whether it is the capture of a source with the option no_topics.</summary>
-    internal bool OmitsTopics => IsOfSql && Properties.GetValueOrDefault("journal.topics.enabled") == "false";
+    /// <summary>Whether it is the connector of a table whose source has not asked for topics.</summary>
+    internal bool IsForSourceWithoutTopics { get; init; }
+
+    /// <summary>Whether it is the capture of a source without topics.</summary>
+    internal bool OmitsTopics => IsForSourceWithoutTopics
+        || (IsOfSql && Properties.GetValueOrDefault("journal.topics.enabled") == "false");
 
     /// <summary>Whether its tables' topics lack migrations and truncates.</summary>
     internal bool HasOnlyRowEvents => Properties.GetValueOrDefault("millrace.topics.events") is [_, ..]
@@ -40,7 +44,7 @@ public sealed record TopicSource(string Name, IReadOnlyDictionary<string, string
     public string? Delay => this switch
     {
         { IsRunning: false } => $"is {State}",
-        { Snapshot: not null } => $"is taking a snapshot ({Snapshot})",
+        { Snapshot: not null, IsForSourceWithoutTopics: false } => $"is taking a snapshot ({Snapshot})",
         { LacksPosition: true, IsOfSql: true, OmitsTopics: false } => "is starting",
         { LagSeconds: >= ReportedLagSeconds } => $"is {LagSeconds:F0} seconds behind",
         _ => null,

@@ -55,6 +55,6 @@ public sealed record PlannedCapture(SourceCapture Capture, string Database, bool
 
     public required IReadOnlyList<string> Warnings { get; init; }
 
-    /// <summary>Creates the connector, or claims the one that exists.</summary>
-    public required Func<Task> Start { get; init; }
+    /// <summary>Creates the connector, or claims the one that exists, for the source with an id.</summary>
+    public required Func<string, Task> Start { get; init; }
 }

@@ -24,7 +24,7 @@ internal sealed class SourceStatements(SessionContext session)
         var connector = capture.Capture.Connector;
         var source = EntryOf(statement, draft, capture);
         Declare(await session.Engine.CatalogAsync(cancellation));
-        await capture.Start();
+        await capture.Start(source.Id);
         try
         {
             await session.Engine.ChangeAsync(it => Task.FromResult(Declare(it)), CancellationToken.None);
@@ -35,11 +35,13 @@ internal sealed class SourceStatements(SessionContext session)
             var latest = await session.Engine.CatalogAsync(CancellationToken.None);
             if (!capture.IsShared && latest.Entries.Values.All(it => it.Capture?.Connector != connector))
                 await connectors.ReleaseCaptureAsync(connector);
+            else if (latest.Entries.Values.All(it => it.Id != source.Id))
+                await connectors.ForgetAsync(source);
             throw;
         }
         if (capture.IsShared)
             session.Inform($"source \"{source.Name}\" shares connector {connector}");
-        else if (!statement.Options.Any(option => option.Name.Text is "events" or "no_topics"))
+        else if (!capture.Capture.LacksTopics && !statement.Options.Any(it => it.Name.Text is "events" or "no_topics"))
             session.Inform("the tables' topics have Debezium's encoded values. For plain ones, create a source "
                 + "WITH (events = 'json')");
         foreach (var warning in capture.Warnings)

@@ -70,7 +70,7 @@ public sealed class SqlEngine : IAsyncDisposable
     public async Task<string?> ReaderOfAsync(string connector, CancellationToken cancellation)
     {
         var catalog = await CatalogAsync(cancellation);
-        return catalog.Entries.Values.FirstOrDefault(it => catalog.RelationOf(it).Connector()?.Name == connector)?.Name;
+        return catalog.ReaderOf(connector);
     }
 
     public SqlSession OpenSession(SqlCaller caller) => new(this, caller);

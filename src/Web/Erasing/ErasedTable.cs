@@ -7,17 +7,17 @@ namespace Millrace.Web.Erasing;
 
 /// <summary>The rows to erase of one table, or the keys of one plain topic.</summary>
 /// <param name="names">Null for a plain topic.</param>
-/// <param name="topic">Null for a table without one.</param>
-internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key, TopicErasure? topic)
+/// <param name="topics">That of its capture, and one for each stream with its own.</param>
+internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key, List<TopicErasure> topics)
 {
-    private RowSearch? _search;
+    private readonly OrderedDictionary<TopicErasure, RowSearch> _searches = [];
     private int _searchedIds;
 
     public JournalTable? Names => names;
 
     public IReadOnlyList<string> Key => key;
 
-    public TopicErasure? Topic => topic;
+    public bool HasTopic => topics.Count > 0;
 
     public List<RowLink> Links { get; } = [];
 
@@ -28,7 +28,9 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
     public HashSet<string> Ids { get; } = [];
 
     /// <summary>Whether its links have got keys since its last search.</summary>
-    public bool NeedsSearch => topic is not null && Links.Sum(link => link.Ids.Count) != _searchedIds;
+    public bool NeedsSearch => HasTopic && Links.Sum(link => link.Ids.Count) != _searchedIds;
+
+    public bool Has(string topic) => topics.Exists(it => it.Name == topic);
 
     public void Give(IEnumerable<string[]> keys)
     {
@@ -51,9 +53,21 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
 
     public async Task SearchAsync(KafkaClient client, CancellationToken cancellation)
     {
-        if (topic is null)
-            return;
         _searchedIds = Links.Sum(link => link.Ids.Count);
+        foreach (var topic in topics)
+            _searches[topic] = await SearchAsync(topic, client, cancellation);
+        var all = _searches.Values;
+        Ids.UnionWith(all.SelectMany(it => it.Found).Except(all.SelectMany(it => it.Reused)));
+    }
+
+    public void AddTo(ErasurePlan plan)
+    {
+        foreach (var (topic, search) in _searches)
+            AddTo(plan, topic, search);
+    }
+
+    private async Task<RowSearch> SearchAsync(TopicErasure topic, KafkaClient client, CancellationToken cancellation)
+    {
         var search = await ScanAsync(topic, first: null);
         if (search.IsAmbiguous)
         {
@@ -66,8 +80,7 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
                 + $"{topic.Name}. Delete them in the source first. Nothing was erased");
         }
         var hasReferringRows = search.Found.Count > 0 && Links.Exists(link => link.Ids != Given);
-        _search = hasReferringRows ? await ScanAsync(topic, search) : search;
-        Ids.UnionWith(_search.Found.Except(_search.Reused));
+        return hasReferringRows ? await ScanAsync(topic, search) : search;
 
         async Task<RowSearch> ScanAsync(TopicErasure scanned, RowSearch? first)
         {
@@ -81,10 +94,8 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
         }
     }
 
-    public void AddTo(ErasurePlan plan)
+    private void AddTo(ErasurePlan plan, TopicErasure topic, RowSearch search)
     {
-        if (topic is null || _search is not { } search)
-            return;
         var ranges = search.Ranges;
         if (Given.Count(id => !search.Found.Contains(id)) is > 0 and var missing)
         {

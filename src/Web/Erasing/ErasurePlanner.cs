@@ -19,7 +19,7 @@ internal sealed class ErasurePlanner(TraceContext context, ErasureRequest reques
     {
         var name = request.Table;
         var all = await new RowTracer(context, cancellation).TablesAsync();
-        var named = all.FindAll(it => it.Topic == name || $".{it.Name}".EndsWith($".{name}", StringComparison.Ordinal));
+        var named = all.Where(it => it.IsNamed(name)).DistinctBy(it => (it.Capture, it.Name)).ToList();
         if (named.Count > 1)
         {
             throw ErasurePlan.Refusal(RefusalKind.Invalid, $"Several tables are named {name}. Erase each by its "
@@ -28,7 +28,8 @@ internal sealed class ErasurePlanner(TraceContext context, ErasureRequest reques
         if (named is [var root])
         {
             await PlanTableAsync(root, all.FindAll(it => it.Capture == root.Capture));
-            foreach (var other in all.Where(it => it.Name == root.Name && it != root))
+            var namesakes = all.Where(it => it.Name == root.Name && it.Capture != root.Capture);
+            foreach (var other in namesakes.DistinctBy(it => it.Capture))
                 _plan.Leave("capture", other.Capture, $"it has a table of that name too; erase {other.Topic} as well");
         }
         else
@@ -53,7 +54,7 @@ internal sealed class ErasurePlanner(TraceContext context, ErasureRequest reques
             throw ErasurePlan.Refusal(RefusalKind.Invalid, $"The server writes topic {name}. Erase the rows' origin");
         var topic = await TopicErasure.OpenAsync(context.Client, name, cancellation)
             ?? throw ErasurePlan.Refusal(RefusalKind.NotFound, $"There is no captured table and no topic {name}");
-        var table = new ErasedTable(names: null, [], topic);
+        var table = new ErasedTable(names: null, [], [topic]);
         table.Give(request.Keys);
         await table.SearchAsync(context.Client, cancellation);
         var derived = new HashSet<string> { name };
@@ -83,7 +84,7 @@ internal sealed class ErasurePlanner(TraceContext context, ErasureRequest reques
         var readers = await AwaitReadersAsync(scope, goal);
         var tables = await new RelatedTables(context, captured, _plan, cancellation).FindAsync(root);
         if (readers.Find(it => it is { Kind: ReaderState.Topic, State: not ReaderState.Done }
-            && tables.Exists(table => table.Topic?.Name == it.Name)) is { } late)
+            && tables.Exists(table => table.Has(it.Name))) is { } late)
             throw ErasurePlan.Refusal(RefusalKind.Conflict, $"Topic {late.Name} may lack the deletes: {late.Reason}");
         tables[0].Give(request.Keys);
         while (tables.Find(it => it.NeedsSearch) is { } next)

@@ -21,7 +21,7 @@ internal sealed class LetterErasure(TraceContext context, ErasurePlan plan, Canc
         foreach (var name in names.Where(it => it.Length > 0).Distinct().ToList())
         {
             if (await TopicErasure.OpenAsync(context.Client, name, cancellation) is { } topic)
-                await SearchAsync(topic, tables.FindAll(it => it.Topic is not null), derived);
+                await SearchAsync(topic, tables.FindAll(it => it.HasTopic), derived);
         }
     }
 
@@ -32,7 +32,7 @@ internal sealed class LetterErasure(TraceContext context, ErasurePlan plan, Canc
         await foreach (var (_, letter) in topic.ScanAsync())
         {
             var origin = letter.Header(OriginHeader) is { } header ? Encoding.UTF8.GetString(header) : "";
-            var table = tables.Find(it => it.Topic?.Name == origin) ?? tables.Find(it => it.Names?.Topic == origin);
+            var table = tables.Find(it => it.Has(origin)) ?? tables.Find(it => it.Names?.Topic == origin);
             if (table is null)
             {
                 left += origin.Length == 0 || derived.Contains(origin) ? 1 : 0;

@@ -1,5 +1,7 @@
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Products;
 using Millrace.Schemas.Tables;
 using Millrace.Web.Tracing;
 
@@ -34,10 +36,16 @@ internal sealed class RelatedTables(
                 {
                     var columns = ColumnsOf(child, part, parent.Key);
                     if (child.HasKey && columns?.Exists(it => survey.Selection.Masks(child.Listed, it)) == false)
+                    {
                         (await AddAsync(child)).Links.Add(new RowLink(columns, parent.Ids));
+                        foreach (var masked in TopicsOf(child).Where(it => Masks(it, child, columns)))
+                            plan.Leave("rows", masked.Topic, $"foreign key {part.BareName} is masked in this topic");
+                    }
                     else
+                    {
                         plan.Leave("rows", child.Names.FullName, $"foreign key {part.BareName} is not followed: it "
                             + "is masked, refers to no primary key, or its table has no key");
+                    }
                 }
             }
         }
@@ -56,21 +64,35 @@ internal sealed class RelatedTables(
         return isToKey ? parentKey.Select(column => pairs[column]).ToList() : null;
     }
 
+    private IEnumerable<TracedTable> TopicsOf(SurveyedTable table) => captured
+        .Where(it => it.Name == table.Names.FullName)
+        .DefaultIfEmpty(new TracedTable(captured[0].Capture, table.Names.FullName, table.Names.Topic))
+        .Where(it => context.WriterOf(it) is not null);
+
+    private bool Masks(TracedTable topic, SurveyedTable table, List<string> columns)
+    {
+        var lists = ReaderLists.PropertiesFor(context.PropertiesOf(topic.Capture), topic.Stream ?? topic.Capture);
+        return columns.Exists(column => new TableSelection(lists).Masks(table.Listed, column));
+    }
+
     private async Task<ErasedTable> AddAsync(SurveyedTable table)
     {
         var name = table.Names.FullName;
         if (_found.TryGetValue(name, out var known))
             return known;
-        var topicName = captured.Find(it => it.Name == name)?.Topic ?? table.Names.Topic;
-
-        // In a topic of several tables, equal keys belong to different rows.
-        var hasTopic = context.WritesTopics(captured[0].Capture) && captured.Count(it => it.Topic == topicName) <= 1;
-        var topic = hasTopic ? await TopicErasure.OpenAsync(context.Client, topicName, cancellation) : null;
-        if (topic is null)
+        var topics = new List<TopicErasure>();
+        foreach (var topicName in TopicsOf(table).Select(it => it.Topic))
+        {
+            // In a topic of several tables, equal keys belong to different rows.
+            var isOwn = captured.Where(it => it.Topic == topicName).DistinctBy(it => it.Name).Count() <= 1;
+            if (isOwn && await TopicErasure.OpenAsync(context.Client, topicName, cancellation) is { } topic)
+                topics.Add(topic);
+        }
+        if (topics.Count == 0)
         {
             plan.Leave("rows", name, "it has no topic of its own. So it is not checked that the rows are deleted, and "
                 + "neither its events, its dead letters nor the keys of its referring rows are found");
         }
-        return _found[name] = new ErasedTable(table.Names, table.Whole.Key, topic);
+        return _found[name] = new ErasedTable(table.Names, table.Whole.Key, topics);
     }
 }

@@ -8,7 +8,7 @@ namespace Millrace.Web.Findings;
 
 /// <summary>
 /// Carries each wrong result from its origin to everything downstream, until an object accepts it. Pure. A pipeline has
-/// the findings of its own status, which judges those of its capture, and passes none on.
+/// the findings of its own status, which judges those of its capture, and passes them on only to its own topics.
 /// </summary>
 /// <param name="properties">Returns a connector's properties.</param>
 internal sealed class Lineage(IReadOnlyList<ConnectorReport> connectors, IReadOnlyList<PipelineStatus> pipelines,
@@ -17,7 +17,7 @@ internal sealed class Lineage(IReadOnlyList<ConnectorReport> connectors, IReadOn
     private readonly Dictionary<ObjectId, SqlObject> _objects = objects.ToDictionary(it => it.Id);
 
     private ILookup<ObjectId, Edge> Edges => field ??= connectors.SelectMany(EdgesOf)
-        .Concat(objects.SelectMany(EdgesOf)).ToLookup(edge => edge.From);
+        .Concat(pipelines.SelectMany(EdgesOf)).Concat(objects.SelectMany(EdgesOf)).ToLookup(edge => edge.From);
 
     /// <summary>The objects that have a reader.</summary>
     private HashSet<ObjectId> Read => field ??=
@@ -72,12 +72,19 @@ internal sealed class Lineage(IReadOnlyList<ConnectorReport> connectors, IReadOn
         return reader.Output is { } topic ? inputs.Append(new Edge(reader.Id, Topic(topic), it => it)) : inputs;
     }
 
+    private static IEnumerable<Edge> EdgesOf(PipelineStatus stream) =>
+        from table in stream.Tables
+        where stream.HasOwnTopics && table.Topic is not null
+        select ToTopic(new ObjectId(ObjectId.Pipeline, stream.Name), table.Topic!, table.Name);
+
+    private static Edge ToTopic(ObjectId writer, string topic, string? table) => new(writer, Topic(topic),
+        finding => finding.Table is not { } named || named == table || named == topic ? finding : null);
+
     private IEnumerable<Edge> EdgesOf(ConnectorReport connector)
     {
         var id = IdOf(connector);
         if (connector.Type == ConnectorType.Source)
-            return TopicsOf(connector).Select(it => new Edge(id, Topic(it.Topic),
-                finding => finding.Table is not { } table || table == it.Table || table == it.Topic ? finding : null));
+            return TopicsOf(connector).Select(it => ToTopic(id, it.Topic, it.Table));
         if (Property(connector.Name, PipelineSettings.CaptureProperty).Length > 0)
             return [];
 

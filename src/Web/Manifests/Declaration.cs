@@ -19,6 +19,9 @@ internal sealed record Declaration(Section Section, string Name, JsonObject Valu
     /// <summary>The same for those that an export leaves out, too.</summary>
     public IReadOnlyCollection<string> Implied { get; init; } = [];
 
+    /// <summary>The fields that have another default under the object's own compatibility.</summary>
+    public IReadOnlyDictionary<Field, JsonNode> Defaults { get; init; } = new Dictionary<Field, JsonNode>();
+
     public static JsonArray ArrayOf(IEnumerable<string> texts) => [.. texts.Select(text => (JsonNode)text)];
 
     /// <summary>Leaves out the members without a value.</summary>
@@ -28,7 +31,9 @@ internal sealed record Declaration(Section Section, string Name, JsonObject Valu
     public static JsonObject MapOf(IEnumerable<KeyValuePair<string, string>> texts) =>
         ObjectOf(texts.OrderBy(it => it.Key, StringComparer.Ordinal).Select(it => (it.Key, (JsonNode?)it.Value)));
 
-    public string? Text(Field field) => (Values[field.Name] ?? field.Default)?.ToString();
+    public JsonNode? DefaultOf(Field field) => Defaults.GetValueOrDefault(field) ?? field.Default;
+
+    public string? Text(Field field) => (Values[field.Name] ?? DefaultOf(field))?.ToString();
 
     public long? Number(Field field) => (long?)Values[field.Name];
 
@@ -41,7 +46,8 @@ internal sealed record Declaration(Section Section, string Name, JsonObject Valu
     public JsonObject Export() => ObjectOf(
         from field in Section.Fields
         let value = field.Type == FieldType.Map ? MapOf(Map(field).ExceptBy(Implied, it => it.Key)) : Values[field.Name]
-        let isUsual = value is JsonArray { Count: 0 } or JsonObject { Count: 0 } || $"{value}" == $"{field.Default}"
+        let isUsual = value is JsonArray { Count: 0 } or JsonObject { Count: 0 }
+            || $"{value}" == $"{DefaultOf(field)}"
         where field.IsRequired || !(isUsual || Implied.Contains(field.Name))
         select (field.Name, value?.DeepClone()));
 }

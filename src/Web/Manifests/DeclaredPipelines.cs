@@ -39,11 +39,7 @@ internal sealed class DeclaredPipelines(ManifestScope scope) : ISectionControl
             : Control.AlterAsync(change.Name, request, isDryRun, scope.Cancellation);
     }
 
-    private string? SqlReaderOf(string capture)
-    {
-        var catalog = scope.Rehearsal.Catalog;
-        return catalog.Entries.Values.FirstOrDefault(it => catalog.RelationOf(it).Connector()?.Name == capture)?.Name;
-    }
+    private string? SqlReaderOf(string capture) => scope.Rehearsal.Catalog.ReaderOf(capture);
 
     private async Task<ManifestStep> CheckDeletionAsync(ObjectChange change, StoredPipeline stored)
     {
@@ -67,6 +63,6 @@ internal sealed class DeclaredPipelines(ManifestScope scope) : ISectionControl
             scope.Warnings.AddRange(
                 (await Control.DeleteAsync(change.Name, keepsCapture: false, scope.Cancellation)).Warnings));
         var effect = "its topics are deleted" + (stored.Status.IsStream ? "" : ", and the target keeps its tables");
-        return step with { Changes = endsCapture ? [effect] : [] };
+        return step with { Changes = endsCapture || stored.Status.HasOwnTopics ? [effect] : [] };
     }
 }

@@ -101,6 +101,7 @@ internal sealed class DeclaredTopics(ManifestScope scope) : ISectionControl
             .Concat(TopicsOf(catalog, it => it.IsContinuous).Select(it => it + ViewWriter.DroppedSuffix)).ToHashSet();
         var prefixes = DeclaredConnectors.CapturesOf(scope).Select(
             it => scope.Planned.GetValueOrDefault(it)?.GetValueOrDefault(CaptureProperties.TopicPrefix)).ToList();
+        prefixes.AddRange(scope.Planned.Where(it => OwnTopics.AreOf(it.Value)).Select(it => it.Key));
         return topic => topic switch
         {
             _ when SystemTopics.Include(topic) || topic == scope.RegistryTopic => "the server",
@@ -124,8 +125,9 @@ internal sealed class DeclaredTopics(ManifestScope scope) : ISectionControl
     /// <summary>An application's topic may have the prefix too, but a table's has a schema after it.</summary>
     private static bool IsOfCapture(string topic, string prefix) =>
         topic == $"{prefix}-journal" || topic == StateTopic.NameOf(prefix)
-        || topic == SourceProperties.OffsetsTopicOf(prefix)
-        || (topic.Split('.') is [_, "transaction" or "message"] or [_, _, _, ..] && topic.Split('.')[0] == prefix);
+        || topic == SourceProperties.OffsetsTopicOf(prefix) || topic == OwnTopics.CheckpointsOf(prefix)
+        || (topic.Split('.') is [_, "transaction" or "message" or "migrations"] or [_, _, _, ..]
+            && topic.Split('.')[0] == prefix);
 
     private static bool Names(IReadOnlyDictionary<string, string> connector, string topic) =>
         connector.Any(property => property switch

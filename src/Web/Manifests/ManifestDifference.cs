@@ -63,7 +63,7 @@ internal static class ManifestDifference
     {
         if (field.Type == FieldType.Map)
             return OfMap(field, present, wanted.Map(field));
-        var (before, after) = (TextOf(present), TextOf(wanted));
+        var (before, after) = (TextOf(present), TextOf(wanted with { Defaults = present.Defaults }));
         var stays = after is null || (wanted.Values[field.Name] is null && present.Implied.Contains(field.Name));
         return stays || before == after ? [] : [new(field, field.Name, before, after)];
 

@@ -44,7 +44,7 @@ internal sealed class PipelineFields(ManifestScope scope)
         var request = Declaration.ObjectOf(
             from field in wanted.Section.Fields
             where present is null || change.Affects(field) || (field == Adopt && wanted.Values.ContainsKey(field.Name))
-            let value = wanted.Values[field.Name] ?? (change.Affects(field) ? field.Default : null)
+            let value = wanted.Values[field.Name] ?? (change.Affects(field) ? present?.DefaultOf(field) : null)
             select (field.Name, value?.DeepClone()));
         request[Where.Name] = Rules(Where, ':');
         request[Rename.Name] = Rules(Rename, '=');
@@ -77,7 +77,9 @@ internal sealed class PipelineFields(ManifestScope scope)
     public Declaration Describe(Section section, string name, StoredPipeline stored)
     {
         var values = ValuesOf(stored.Definition);
-        foreach (var (key, policy) in ValuesOf(InEffect(stored.Capture)))
+        var defaults = scope.All.Plugins.Context.Compatibility.OfObject(stored.Definition.Compatibility);
+        values[Of(nameof(PipelineOptions.Compatibility)).Name] = defaults.Column.Name;
+        foreach (var (key, policy) in ValuesOf(InEffect(stored)))
         {
             if (policy is JsonValue && values[key] is not null)
                 values[key] = policy.DeepClone();
@@ -98,7 +100,14 @@ internal sealed class PipelineFields(ManifestScope scope)
             .SelectMany(property => SourceProperties.ColumnsIn(stored.Capture, property));
         if (SourceProperties.TablesIn(stored.Capture) is null || columns.Contains(null))
             scope.Warnings.Add($"{section.Kind} {name} lacks the lists that were set on {stored.Status.Capture}");
-        return new(section, name, values) { Implied = [Adopt.Name] };
+        var declared = new Declaration(section, name, values) { Implied = [Adopt.Name] };
+        var omitsTopics = defaults.WritesTopicsOnRequest && !stored.Status.IsStream
+            && stored.Definition is { Events: null, Partitions: null };
+        if (!omitsTopics)
+            return declared;
+        var noTopics = Of(nameof(PipelineOptions.NoTopics));
+        values[noTopics.Name] = InEffect(stored).NoTopics;
+        return declared with { Defaults = new Dictionary<Field, JsonNode> { [noTopics] = true } };
     }
 
     /// <summary>The request with the logins that it needs.</summary>
@@ -121,12 +130,12 @@ internal sealed class PipelineFields(ManifestScope scope)
     }
 
     /// <summary>The capture's own properties count, because a user may have patched them.</summary>
-    private static PipelineRequest InEffect(IReadOnlyDictionary<string, string> capture)
+    private static PipelineRequest InEffect(StoredPipeline stored)
     {
         return new()
         {
             EventTrigger = Given(MigrationProperties.EventTrigger) == "true",
-            NoTopics = Given(JournalProperties.WritesTopics.Name) == "false",
+            NoTopics = stored.Definition.Topics is not null || !JournalProperties.HasTopics(stored.Capture),
             SetReplicaIdentity = Given(SourceProperties.SetsIdentities) == "true",
             MaxSourceWalBytes = long.TryParse(Given(JournalProperties.MaxSourceLogBytes.Name), out var max) ? max : 0,
             MaxCopyRate = long.TryParse(Given(JournalProperties.CopyRate.Name), out var rate) ? rate : 0,
@@ -137,7 +146,7 @@ internal sealed class PipelineFields(ManifestScope scope)
                 : PipelineOptions.Stop,
         };
 
-        string? Given(string property) => capture.GetValueOrDefault(property);
+        string? Given(string property) => stored.Capture.GetValueOrDefault(property);
     }
 
     private static JsonObject ValuesOf(PipelineOptions options) =>

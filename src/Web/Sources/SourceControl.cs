@@ -30,7 +30,7 @@ internal sealed class SourceControl(IConnectors permitted, IConnectors all, stri
         if (!plan.Exists && all.Properties(plan.Connector) is not null)
             throw new SqlException(SqlState.DuplicateTable, $"connector {plan.Connector} already exists");
         var warnings = plan.Warnings.Select(it => TextOf(PipelineFinding.Of(it))).ToList();
-        if (request.Where.Count > 0)
+        if (request.Where.Count > 0 && plan.Definition.Topics is null)
             warnings.Add(FilterWarning);
         var capture =
             new SourceCapture(plan.Connector, []) { Facts = plan.Facts, Definition = plan.Definition.Encode() };
@@ -38,7 +38,7 @@ internal sealed class SourceControl(IConnectors permitted, IConnectors all, stri
         {
             Tables = [.. plan.Tables.Select(it => new TableDescriptions(plan.Facts).Of(it, stored: null, missed: []))],
             Warnings = warnings,
-            Start = () => SqlCaptures.TranslatedAsync(plan.Start, name),
+            Start = id => SqlCaptures.TranslatedAsync(() => plan.Start(id), name),
         };
     }
 
@@ -89,7 +89,7 @@ internal sealed class SourceControl(IConnectors permitted, IConnectors all, stri
             lines.Add($"tables to copy: {NameList.Of(plan.Tables)}");
         if (plan.RemovedTables.Count > 0)
             lines.Add($"tables that are no longer followed: {NameList.Of(plan.RemovedTables)}");
-        if (request.Where.Any(filter => !filter.EndsWith(':')))
+        if (stored.Definition.Topics is null && request.Where.Any(filter => !filter.EndsWith(':')))
             lines.Add(FilterWarning);
         return lines;
     }

@@ -118,7 +118,10 @@ internal sealed class SourceFeed(
                 "remove its capture.mode, and run " + Remedy.Resync(source.Pipeline.Reader));
         _journal = context.Capture[JournalProperties.Topic];
         await EncryptJournalAsync(_journal, cancellation);
-        return new TablesTarget(await open(cancellation), new(source, engine.Catalog, scheme, context), context);
+        return new TablesTarget(await open(cancellation), new(source, engine.Catalog, scheme, context), context)
+        {
+            CreatesTopics = !source.Capture.LacksTopics,
+        };
     }
 
     /// <summary>The capture does that before its first record, unless it may not read its topics' settings.</summary>

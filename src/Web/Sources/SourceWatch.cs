@@ -108,7 +108,8 @@ internal sealed class SourceWatch(IConnectors connectors, SqlEngine engine, Cata
                 report($"{Subject} has yet to see the latest migration of its database");
         }
         var topics = new CaptureProbe(connectors, capture, end);
-        return goal == SourceGoal.Flush && capture[JournalProperties.WritesTopics]
+        var lacksTopics = FedSource.In(engine.Catalog.Current, entry)?.Capture.LacksTopics == true;
+        return goal == SourceGoal.Flush && capture[JournalProperties.WritesTopics] && !lacksTopics
             && await topics.AwaitAsync(covers, Position?.At, report, cancellation) is { } cause ? new(cause) : null;
     }
 

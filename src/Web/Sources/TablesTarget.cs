@@ -46,6 +46,9 @@ internal sealed class TablesTarget : ITarget
         };
     }
 
+    /// <summary>Whether each table with rows gets its topic, even if the capture leaves that empty.</summary>
+    public required bool CreatesTopics { get; init; }
+
     public bool RefusesPartialRows => true;
 
     public bool CarriesRenames => true;
@@ -236,7 +239,8 @@ internal sealed class TablesTarget : ITarget
         await _session.WriteAsync(changes, cancellation);
     });
 
-    private Task EnsureTopicsAsync(List<CapturedTable> tables, CancellationToken cancellation) => _topics.EnsureAsync(
-        [.. tables.Select(table => table.Topic).Where(topic => !_topics.IsKnown(topic))], cancellation,
-        tables.Where(table => table.Key.Count > 0).Select(table => table.Topic).ToHashSet().Contains);
+    private Task EnsureTopicsAsync(List<CapturedTable> tables, CancellationToken cancellation) =>
+        !CreatesTopics ? Task.CompletedTask : _topics.EnsureAsync(
+            [.. tables.Select(table => table.Topic).Where(topic => !_topics.IsKnown(topic))], cancellation,
+            tables.Where(table => table.Key.Count > 0).Select(table => table.Topic).ToHashSet().Contains);
 }

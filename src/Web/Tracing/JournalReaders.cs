@@ -1,5 +1,6 @@
 using Millrace.Connect;
 using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Definitions;
@@ -20,7 +21,10 @@ internal sealed class JournalReaders(TraceContext context, TraceScope scope)
             from pipeline in states.All()
             from table in states.ReportsOf(pipeline.Name).Run.Tables
             where table.Topic is not null
-            select new TracedTable(pipeline.Capture, table.Name, table.Topic!);
+            select new TracedTable(pipeline.Capture, table.Name, table.Topic!)
+            {
+                Stream = pipeline.HasOwnTopics ? pipeline.Name : null,
+            };
         var ofSources =
             from source in connectors.States
             where source.Type == ConnectorType.Source
@@ -75,10 +79,32 @@ internal sealed class JournalReaders(TraceContext context, TraceScope scope)
         }
     }
 
+    /// <summary>A pipeline's wait has only the topics that serve it.</summary>
     public List<Reader> Topics()
     {
-        var capture = context.Connectors.States.FirstOrDefault(it => it.Name == scope.Capture);
-        if (capture is null || !context.WritesTopics(scope.Capture))
+        var byWriter = scope.Tables.ToLookup(context.WriterOf);
+        var isServed = scope.Pipeline is not { } pipeline
+            || TopicOptions.IsServedBy(scope.Capture, context.PropertiesOf(pipeline));
+        var streams = new PipelineStates(context.Connectors).All().Where(it => it.HasOwnTopics);
+        return
+        [
+            .. isServed ? OfCapture(byWriter[scope.Capture]) : [],
+            .. streams.SelectMany(stream => OfStream(stream, byWriter[stream.Name])),
+        ];
+    }
+
+    private IEnumerable<Reader> OfStream(PipelineStatus stream, IEnumerable<TracedTable> tables)
+    {
+        var run = new PipelineStates(context.Connectors).ReportsOf(stream.Name).Run;
+        var isCopyDue = context.HasRepairAfter(scope.Capture, run.RepairId);
+        var obstacle = Verdict.WorstOf([ObstacleOf(run, []), isCopyDue ? CopyIsDue : Verdict.Done]);
+        var stop = stream.State == PipelineStatus.Paused ? Verdict.Waiting("it is paused") : null;
+        return TopicsOf(tables, run.Position, obstacle, stream.Findings).Select(it => it with { Stop = stop });
+    }
+
+    private IEnumerable<Reader> OfCapture(IEnumerable<TracedTable> tables)
+    {
+        if (context.Connectors.States.FirstOrDefault(it => it.Name == scope.Capture) is not { } capture)
             return [];
         var properties = context.PropertiesOf(scope.Capture);
         var run = JournalProperties.HasJournal(properties) ? CaptureReport.Of(capture).Topics ?? new RunReport() : null;
@@ -89,18 +115,21 @@ internal sealed class JournalReaders(TraceContext context, TraceScope scope)
             obstacle = Verdict.Unknown("its connector names a cluster of its own");
         var accepted = ConnectorConfig.Split(
             context.PropertiesOf(scope.Pipeline ?? scope.Capture).GetValueOrDefault(Finding.AcceptedProperty, ""));
-        var findings = capture.Findings.ToLookup(it => it.Table ?? "", it => it.Accepting(accepted));
-        return
-        [
-            .. scope.Tables.DistinctBy(table => table.Topic).Select(table => new Reader(ReaderState.Topic, table.Topic)
-            {
-                IsVisible = context.MaySeeTopic(table.Topic),
-                Output = table.Topic,
-                Position = run?.Position,
-                Obstacle = obstacle.IsDone && scope.LostTopics.Contains(table.Topic) ? CopyIsDue : obstacle,
-                Findings = [.. findings[""], .. findings[table.Name], .. findings[table.Topic]],
-            }),
-        ];
+        return TopicsOf(tables, run?.Position, obstacle, capture.Findings.Select(it => it.Accepting(accepted)));
+    }
+
+    private IEnumerable<Reader> TopicsOf(
+        IEnumerable<TracedTable> tables, JournalPosition? position, Verdict obstacle, IEnumerable<Finding> found)
+    {
+        var findings = found.ToLookup(it => it.Table ?? "");
+        return tables.DistinctBy(table => table.Topic).Select(table => new Reader(ReaderState.Topic, table.Topic)
+        {
+            IsVisible = context.MaySeeTopic(table.Topic),
+            Output = table.Topic,
+            Position = position,
+            Obstacle = obstacle.IsDone && scope.LostTopics.Contains(table.Topic) ? CopyIsDue : obstacle,
+            Findings = [.. findings[""], .. findings[table.Name], .. findings[table.Topic]],
+        });
     }
 
     /// <summary>Just after 'pipeline alter', the report is still that of the former definition.</summary>

@@ -135,9 +135,11 @@ internal sealed class ReadersWait(TraceContext context, string pipeline, IReadOn
         // A target that is behind does not list a new table yet.
         var lists = ReaderLists.Of(reports.SourceProperties, pipeline) is null ? null
             : (await context.Connectors.ConfigForAsync(Capture, pipeline, cancellation)).OwnLists;
-        var stored = await TopicsCheckpoint.ReadAsync(context, Capture, cancellation);
-        var tables = stored.TablesOf(Capture).Concat(JournalReaders.TablesOf(context.Connectors))
-            .Where(it => it.Capture == Capture && (lists is null || lists.Selects(it.Name))).DistinctBy(it => it.Name);
+        var stream = OwnTopics.AreOf(reports.SinkProperties) ? pipeline : null;
+        var stored = await TopicsCheckpoint.ReadAsync(context, Capture, stream, cancellation);
+        var tables = stored.TablesOf(Capture, stream).Concat(JournalReaders.TablesOf(context.Connectors))
+            .Where(it => it.Capture == Capture && it.Stream == stream && (lists is null || lists.Selects(it.Name)))
+            .DistinctBy(it => it.Name);
         return new TraceScope(Capture, [.. tables]) { Pipeline = pipeline, LostTopics = stored.Lost };
     }
 

@@ -21,10 +21,12 @@ internal sealed class RowTracer(TraceContext context, CancellationToken cancella
     /// <exception cref="PipelineException">The name is not that of exactly one table.</exception>
     public async Task<RowTrace> TraceAsync(string name, IReadOnlyList<string> parts, long depth)
     {
-        var table = await FindAsync(name);
+        var all = await TablesAsync();
+        var table = Find(name, all);
         var key = new RowKey(parts);
-        var scope = new TraceScope(table.Capture, [table]) { Key = key };
-        var writer = new JournalReaders(context, scope).Topics().FirstOrDefault();
+        var withOtherTopics = all.Where(table.HasRowsOf).Prepend(table).Distinct();
+        var scope = new TraceScope(table.Capture, [.. withOtherTopics]) { Key = key };
+        var writer = new JournalReaders(context, scope).Topics().Find(it => it.Output == table.Topic);
         var topic = new TopicSearch(context.Client, table.Topic, key);
         if (writer is not null)
             await SearchAsync(token => topic.RunAsync(depth, token));
@@ -47,7 +49,7 @@ internal sealed class RowTracer(TraceContext context, CancellationToken cancella
             goals.SetRecords(table.Topic, topic.HasRow ? topic.Goal : []);
         scope = scope with { Change = journal?.Last, Operation = changes[^1].Operation };
         var isTopicRight = wasWritten && writer?.Findings.Any(it => it.IsWrong) == false;
-        if (isTopicRight && changes[^1].Offset is not null && HasReadableValues(table.Capture))
+        if (isTopicRight && changes[^1].Offset is not null && HasReadableValues(table))
             scope = scope with { RowInTopic = changes[^1].WholeRow };
         return trace with { Changes = changes, Readers = await SurveyAsync(scope, journal?.Goal, goals) };
     }
@@ -56,8 +58,8 @@ internal sealed class RowTracer(TraceContext context, CancellationToken cancella
         new(new ConnectorRefusal(kind, message));
 
     /// <summary>In a registry's formats, a decimal's bytes could be mistaken for digits.</summary>
-    private bool HasReadableValues(string capture) =>
-        JournalProperties.EventsOf(context.PropertiesOf(capture)) is null or "json" or "debezium" or "cloudevents";
+    private bool HasReadableValues(TracedTable table) =>
+        context.EventsOf(table) is null or "json" or "debezium" or "cloudevents";
 
     private bool MayReadJournal(string capture) =>
         context.PropertiesOf(capture).TryGetValue(JournalProperties.Topic.Name, out var journal)
@@ -65,30 +67,34 @@ internal sealed class RowTracer(TraceContext context, CancellationToken cancella
 
     /// <summary>The right to a topic that is not written is one to SQL's rows, which masks and filters limit.</summary>
     private bool MayRead(TracedTable table) =>
-        context.WritesTopics(table.Capture) ? context.MayRead(table.Topic) : MayReadJournal(table.Capture);
+        context.WriterOf(table) is not null ? context.MayRead(table.Topic) : MayReadJournal(table.Capture);
 
     /// <summary>Whether a renamed table keeps its topic, so that the topic of its name may be another's.</summary>
-    private bool KeepsTopics(string capture) =>
-        context.WritesTopics(capture) && JournalProperties.EventsOf(context.PropertiesOf(capture)) is not null;
+    private bool KeepTopics(IEnumerable<TracedTable> ofWriter) =>
+        ofWriter.FirstOrDefault(it => context.WriterOf(it) is not null) is { } table
+        && context.EventsOf(table) is not null;
 
-    /// <summary>The tables of all captures, also those that the caller may not read.</summary>
+    /// <summary>The tables of all captures, also those that the caller may not read. Those with topics come first.
+    /// </summary>
     public async Task<List<TracedTable>> TablesAsync()
     {
         var ofSql = context.Sql.IsStarted ? new SqlReaders(context).Tables() : [];
         var known = JournalReaders.TablesOf(context.Connectors).Concat(ofSql).ToList();
-        foreach (var capture in known.Select(it => it.Capture).Distinct().Where(KeepsTopics).ToList())
+        foreach (var writer in known.GroupBy(it => (it.Capture, it.Stream)).Where(KeepTopics).ToList())
         {
-            known.RemoveAll(it => it.Capture == capture);
-            known.AddRange((await TopicsCheckpoint.ReadAsync(context, capture, cancellation)).TablesOf(capture));
+            var (capture, stream) = writer.Key;
+            known.RemoveAll(it => (it.Capture, it.Stream) == writer.Key && context.WriterOf(it) is not null);
+            known.AddRange(
+                (await TopicsCheckpoint.ReadAsync(context, capture, stream, cancellation)).TablesOf(capture, stream));
         }
-        return [.. known.DistinctBy(it => (it.Capture, it.Name))];
+        var distinct = known.DistinctBy(it => (it.Capture, it.Name, it.Stream));
+        return [.. distinct.OrderBy(it => context.WriterOf(it) is null)];
     }
 
-    private async Task<TracedTable> FindAsync(string name)
+    private TracedTable Find(string name, List<TracedTable> all)
     {
-        var tables = (await TablesAsync())
-            .Where(it => it.Topic == name || $".{it.Name}".EndsWith($".{name}", StringComparison.Ordinal))
-            .Where(MayRead).DistinctBy(it => (it.Capture, it.Topic)).ToList();
+        var tables = all.Where(it => it.IsNamed(name) && MayRead(it))
+            .DistinctBy(it => (it.Capture, it.Name)).DistinctBy(it => (it.Capture, it.Topic)).ToList();
         return tables switch
         {
             [var only] => only,

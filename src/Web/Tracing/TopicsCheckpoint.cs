@@ -4,6 +4,7 @@ using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sources.Io;
 using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Topics;
 
 namespace Millrace.Web.Tracing;
@@ -13,13 +14,14 @@ namespace Millrace.Web.Tracing;
 /// <param name="Lost">The topics that were deleted, which their writer notices only after some seconds.</param>
 internal sealed record TopicsCheckpoint(Dictionary<string, string> Topics, List<string> Lost)
 {
+    /// <param name="stream">One with its own topics; null for the capture's.</param>
     public static async Task<TopicsCheckpoint> ReadAsync(
-        TraceContext context, string capture, CancellationToken cancellation)
+        TraceContext context, string capture, string? stream, CancellationToken cancellation)
     {
-        if (!context.WritesTopics(capture))
+        if (stream is null && !JournalProperties.HasTopics(context.PropertiesOf(capture)))
             return new([], []);
         var connectors = context.Connectors;
-        var config = await connectors.ConfigAsync(capture, cancellation);
+        var config = await connectors.TopicsConfigAsync(capture, stream ?? capture, cancellation);
         var keys = ((CapturePlugin)connectors.Plugins.Of(config.Given)).Kind.Keys(config);
         using var router =
             new RequestRouter(config.ClientSettings(config.BootstrapServers ?? connectors.BootstrapServers));
@@ -38,6 +40,6 @@ internal sealed record TopicsCheckpoint(Dictionary<string, string> Topics, List<
         return new(topics, [.. topics.Values.Where(written.IsLost)]);
     }
 
-    public IEnumerable<TracedTable> TablesOf(string capture) =>
-        Topics.Select(it => new TracedTable(capture, it.Key, it.Value));
+    public IEnumerable<TracedTable> TablesOf(string capture, string? stream) =>
+        Topics.Select(it => new TracedTable(capture, it.Key, it.Value) { Stream = stream });
 }

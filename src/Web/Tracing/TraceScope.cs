@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using Millrace.Connect;
 using Millrace.Connect.Config;
@@ -18,6 +19,9 @@ namespace Millrace.Web.Tracing;
 /// <param name="Client">Acts as the caller.</param>
 internal sealed record TraceContext(IConnectors Connectors, SqlHosting Sql, KafkaClient Client)
 {
+    /// <summary>For each capture, which of its tables its topics have.</summary>
+    private readonly ConcurrentDictionary<string, Func<string, bool>> _topicsHave = [];
+
     public bool MayRead(string topic) =>
         Client.Caller.May(new Permission(AclOperation.Read, ResourceType.Topic, topic));
 
@@ -30,8 +34,21 @@ internal sealed record TraceContext(IConnectors Connectors, SqlHosting Sql, Kafk
     public IReadOnlyDictionary<string, string> PropertiesOf(string connector) =>
         Connectors.Properties(connector) ?? new Dictionary<string, string>();
 
-    public bool WritesTopics(string capture) =>
-        PropertiesOf(capture).GetValueOrDefault(JournalProperties.WritesTopics.Name) != "false";
+    /// <summary>The capture or the stream that writes a table's topic; null if nothing does.</summary>
+    public string? WriterOf(TracedTable table)
+    {
+        if (table.Stream is { } stream)
+            return stream;
+        var capture = PropertiesOf(table.Capture);
+        if (!_topicsHave.TryGetValue(table.Capture, out var has))
+            _topicsHave[table.Capture] = has = ReaderLists.SelectionOf(capture, table.Capture);
+        return JournalProperties.HasTopics(capture) && has(table.Name) ? table.Capture : null;
+    }
+
+    /// <summary>The format of a table's topic; null for a plain connector's.</summary>
+    public string? EventsOf(TracedTable table) => table.Stream is { } stream
+        ? OwnTopics.Of(stream, PropertiesOf(stream), PropertiesOf(table.Capture))?.Events
+        : JournalProperties.EventsOf(PropertiesOf(table.Capture));
 
     /// <summary>Whether a user has requested a copy after the last request that a reader has taken.</summary>
     public bool HasRepairAfter(string capture, long taken) =>
@@ -40,7 +57,15 @@ internal sealed record TraceContext(IConnectors Connectors, SqlHosting Sql, Kafk
 
 /// <param name="Name">The table's full name.</param>
 /// <param name="Topic">The name of its topic, also if the capture writes none.</param>
-internal sealed record TracedTable(string Capture, string Name, string Topic);
+internal sealed record TracedTable(string Capture, string Name, string Topic)
+{
+    /// <summary>Set if the topic is a stream's own. A table then occurs once for each of its topics.</summary>
+    public string? Stream { get; init; }
+
+    public bool IsNamed(string name) => Topic == name || $".{Name}".EndsWith($".{name}", StringComparison.Ordinal);
+
+    public bool HasRowsOf(TracedTable other) => (Capture, Name) == (other.Capture, other.Name);
+}
 
 /// <summary>The changes that readers are asked for: a row's last one, or all of a pipeline's tables. Pure.</summary>
 internal sealed record TraceScope(string Capture, IReadOnlyList<TracedTable> Tables)

@@ -48,7 +48,7 @@ internal sealed class LateTables(NpgsqlConnection sql, ConnectorConfig config)
         var reported = findings.Current.Where(it => it.Name == SourceScheme.PublishedLate).Select(it => it.Table ?? "");
 
         // A database's copy lacks nothing, so only a capture with a stream's topics logs a warning.
-        if (JournalProperties.EventsOf(config.Given) is null)
+        if (!JournalProperties.FeedsRowTopics(config.Given))
             log = _ => { };
         foreach (var table in late.Except(reported))
         {

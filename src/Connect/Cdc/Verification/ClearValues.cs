@@ -26,9 +26,11 @@ internal sealed class ClearValues(ConnectorConfig config, string table, Func<str
 {
     public const string FindingName = "values_in_topic";
 
-    private readonly string _server = config[CaptureProperties.TopicPrefix];
     private readonly bool _mayBeFlattened = config.Family("transforms.").Any();
     private readonly SeenFields _fields = new();
+
+    /// <summary>The name that the table's events have for their source.</summary>
+    public string Server { get; init; } = config[CaptureProperties.TopicPrefix];
 
     /// <summary>What was found up to the table's rename. Later events are of a table that has taken its name.</summary>
     private List<string> _foundAtDeparture = [];
@@ -85,7 +87,7 @@ internal sealed class ClearValues(ConnectorConfig config, string table, Func<str
         var change = ChangeEvent.Parse(value);
         if (change.Table is var (schema, name))
         {
-            if (change.Source("name") == _server && $"{schema}.{name}" == table)
+            if (change.Source("name") == Server && $"{schema}.{name}" == table)
                 ReadEvent(value);
         }
         else if (_mayBeFlattened)

@@ -113,8 +113,10 @@ internal sealed class Topics(RequestRouter router, ConnectorConfig config, Actio
     private async Task<bool> HasEncryptedTableAsync(CancellationToken cancellation)
     {
         var prefix = $"{config[CaptureProperties.TopicPrefix]}.";
+        var streams = ConnectorConfig.Split(config.All.GetValueOrDefault(JournalProperties.Streams.Name, ""));
+        List<string> prefixes = [prefix, .. streams.Select(stream => $"{stream}.")];
         var tables = (await router.MetadataAsync(null, cancellation)).Topics.Select(topic => topic.Name!)
-            .Where(name => name.StartsWith(prefix, StringComparison.Ordinal)).ToList();
+            .Where(name => prefixes.Exists(start => name.StartsWith(start, StringComparison.Ordinal))).ToList();
         var values = tables.Count == 0 ? [] : await SettingsAsync(tables, [Encryption], cancellation);
         return values.Select(it => it.GetValueOrDefault(Encryption))
             .Append(_groups.For(prefix).Settings.GetValueOrDefault(Encryption))

@@ -99,7 +99,7 @@ internal sealed class ReplicateCommand(bool isStream)
             return code;
         if (plan.Exists)
             await call.Rest.SendAsync(HttpMethod.Put, $"{PipelineCall.PathOf(plan.Name)}/resume");
-        else if (!isStream && plan.SharedCapture is null && request is { Events: null, NoTopics: not true })
+        else if (plan.CreatesDebeziumTopics)
             Console.Error.WriteLine(TopicsText.FormatNote);
         if (call.Embedded is { } embedded)
             return await FollowAsync(call, embedded, plan.Name, Plugins.All.SourceOf(definition.Check() ?? ""));

@@ -52,6 +52,8 @@ internal sealed class FlowReader(KafkaCluster cluster, IConnectors connectors, G
         var hidden = view.Topics.Values.Where(topic => topic.IsInternal).Select(topic => topic.Topic.Name)
             .Concat(connectors.Sources().Select(source => source.TransactionTopic).OfType<string>())
             .Concat(connectors.Sources().SelectMany(PipelineLinks.InternalTopicsOf))
+            .Concat(PipelineLinks.WritingStreams(connectors).Select(stream => $"{stream}.transaction"))
+            .Concat(PipelineLinks.CheckpointTopics(connectors))
             .Where(_ => !withInternal).ToHashSet();
         if (sql is not null)
             await AddViewsAsync(sql, cancellation);
@@ -102,8 +104,9 @@ internal sealed class FlowReader(KafkaCluster cluster, IConnectors connectors, G
         var capture = PipelineLinks.DirectCaptureOf(connectors, report.Name);
         if (capture is not null)
             _edges.Add(new FlowEdge(new FlowId(FlowKind.Source, capture), id));
-        var topics = TopicsOf(report).Where(topic => capture is null && !hidden.Contains(topic)).ToList();
-        _edges.AddRange(topics.Select(it => report.Sink is null ? new FlowEdge(id, Topic(it)) : new(Topic(it), id)));
+        var writes = report.Sink is null || PipelineLinks.WritingStreams(connectors).Contains(report.Name);
+        var topics = TopicsOf(report).Where(topic => (capture is null || writes) && !hidden.Contains(topic)).ToList();
+        _edges.AddRange(topics.Select(it => writes ? new FlowEdge(id, Topic(it)) : new(Topic(it), id)));
         var (state, tone) = report switch
         {
             { State: not "RUNNING" } or { Snapshot: not null } => ConnectorTag.Describe(report),

@@ -1,0 +1,57 @@
+using Millrace.Connect.Config;
+using Millrace.Connect.Sources;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Definitions;
+
+/// <summary>
+/// The topics that a stream writes itself, as one more reader of its capture's journal. They have the stream's name,
+/// tables, masks and format. The events inside name the capture as their source. Immutable and pure.
+/// </summary>
+/// <param name="CapturePrefix">The capture's topic.prefix, with which the journal names each topic.</param>
+internal sealed record OwnTopics(string Stream, string CapturePrefix, PipelineDefinition Definition)
+{
+    public string Events => Definition.Events ?? TopicOptions.Json;
+
+    public string Migrations => $"{Stream}.migrations";
+
+    /// <summary>The topics' form, as the properties of a capture have it.</summary>
+    public Dictionary<string, string> Form => new()
+    {
+        [TopicOptions.EventsProperty] = Events,
+        [TopicOptions.PartitionsProperty] = $"{Definition.Partitions ?? 1}",
+    };
+
+    /// <summary>The topic that has a stream's position, in the transactions of its events.</summary>
+    public static string CheckpointsOf(string stream) => $"{stream}-checkpoints";
+
+    /// <param name="sink">Null for a connector that does not exist.</param>
+    public static bool AreOf(IReadOnlyDictionary<string, string>? sink) =>
+        sink?.GetValueOrDefault(PipelineSettings.TopicsProperty) == TopicOptions.Own;
+
+    /// <summary>Returns null unless the sink is that of a stream with its own topics.</summary>
+    public static OwnTopics? Of(
+        string name, IReadOnlyDictionary<string, string> sink, IReadOnlyDictionary<string, string> capture) =>
+        !AreOf(sink) ? null : new(name, capture.GetValueOrDefault(CaptureProperties.TopicPrefix, name),
+            PipelineDefinition.Parse(sink[PipelineDefinition.Property]));
+
+    /// <summary>Returns the stream's topic in the place of one that the journal names.</summary>
+    public string Rename(string topic)
+    {
+        var hasPrefix = topic == CapturePrefix || topic.StartsWith($"{CapturePrefix}.", StringComparison.Ordinal);
+        var own = hasPrefix ? Stream + topic[CapturePrefix.Length..] : $"{Stream}.{topic}";
+        return own[..Math.Min(own.Length, TopicNaming.MaxLength)];
+    }
+
+    /// <summary>The configuration of a capture that would write these topics, with the rights of the stream's owner.
+    /// It does not reach the journal.</summary>
+    /// <param name="capture">As the stream sees it.</param>
+    public ConnectorConfig WriterOf(ConnectorConfig capture, ConnectorConfig sink) => capture.AsOwnerOf(sink,
+        new Dictionary<string, string>(Form)
+        {
+            [CaptureProperties.Name] = Stream,
+            [CaptureProperties.TopicPrefix] = Stream,
+            [JournalProperties.WritesTopics.Name] = "true",
+            [KafkaProperties.OffsetStorageTopic] = CheckpointsOf(Stream),
+        });
+}
