@@ -38,7 +38,8 @@ internal sealed class ClusterCommand(string name, string description, params str
             cluster.Schemas.Own = registry.Open;
             foreach (var warning in Options.Contains(ClusterOptions.SchemaRegistry) ? cluster.Schemas.Warnings() : [])
                 await Console.Error.WriteLineAsync(TerminalText.Line(warning));
-            var run = new ClusterRun(arguments, cluster, new Answer(arguments.GetValue(output), Console.Out), cancelled);
+            var answer = new Answer(arguments.GetValue(output), Console.Out);
+            var run = new ClusterRun(arguments, cluster, answer, cancelled);
             try
             {
                 return await work(run);

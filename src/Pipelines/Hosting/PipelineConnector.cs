@@ -9,6 +9,7 @@ using Millrace.Connect.Sources;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
+using Millrace.Pipelines.Verifying;
 using Millrace.Protocol;
 
 namespace Millrace.Pipelines.Hosting;
@@ -104,7 +105,8 @@ internal sealed class PipelineConnector(
             var live = source?.RunOfStream();
             if ((live ?? await state.ReportOfAsync(capture, cancellation)) is not { } found)
                 continue;
-            var report = found.RoutedBy(source?.Topics) with { Findings = [] };
+            var checks = await VerdictNote.ChecksOfStreamAsync(state.NotesOf(config.Name), cancellation);
+            var report = found.RoutedBy(source?.Topics) with { Findings = [], Checks = checks };
             Show(report, report.Pack(), backlog);
             var standsStill = source?.AreTopicsPaused == true
                 || live?.Phase is null or RunPhase.Failed or RunPhase.Retrying;

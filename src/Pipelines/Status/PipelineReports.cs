@@ -80,7 +80,7 @@ internal sealed class PipelineReports(ConnectorReport source, ConnectorReport si
 
     /// <summary>A stream's history is its sink's, which hides it from a caller who may not read the rows.</summary>
     private RunReport ReportedRun => IsStream && Capture.RunOfStream() is { } live
-        ? live with { History = RunReport.Of(sink).History }
+        ? live with { History = RunReport.Of(sink).History, Checks = RunReport.Of(sink).Checks }
         : RunReport.Of(sink);
 
     private bool WritesStream => IsStream && source.State == "RUNNING" && !Capture.AreTopicsPaused;

@@ -73,12 +73,12 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
     public async Task<PipelineVerdict> RunAsync(bool repairs, CancellationToken cancellation)
     {
         var verdict = (await DecideAsync(repairs, cancellation)).With(Remedy.Status(name).Commands);
-        if (Status.IsStream)
-            return verdict; // The topics' run takes no verdicts.
         var passes = _passes.FindAll(pass => !pass.IsStalled && JournalProperties.HasJournal(pass.Capture.Given));
         try
         {
-            if (passes.Count > 0 && (SetsStatus || VerdictNote.HasFindings(passes[0].Start)))
+            if (passes.Count > 0 && Status.IsStream)
+                await VerdictNote.SendOfStreamAsync(passes, cancellation);
+            else if (passes.Count > 0 && (SetsStatus || VerdictNote.HasFindings(passes[0].Start)))
                 await VerdictNote.SendAsync(passes, reportsDifferences: SetsStatus, cancellation);
             return verdict;
         }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Millrace.Connect.Verifying;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Status;
@@ -47,6 +48,26 @@ internal sealed record VerdictNote(Guid Id, IReadOnlyList<TableVerdict> Tables)
 
         PipelineReports Reports() => new PipelineStates(connectors).ReportsOf(name);
     }
+
+    /// <summary>The topics' run takes no verdicts, so a stream's status has only the tables that were equal.</summary>
+    public static async Task SendOfStreamAsync(IReadOnlyList<VerificationPass> passes, CancellationToken cancellation)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(Timeout);
+        var equal = from pass in passes
+                    from table in pass.Tables
+                    where table.Value.Wrong == 0
+                    select new TableVerdict(table.Key, CopiedAtMs: 0, pass.BeganAtMs, pass.EndedAtMs);
+        var note = new VerdictNote(Guid.NewGuid(), [.. equal.DistinctBy(verdict => verdict.Table)]);
+        using var state = new StateTopic(passes[0].Capture, passes[0].Connectors.BootstrapServers);
+        await state.NotesOf(passes[0].Config.Name).WriteAsync(Name, StoredJson.Write(note), timeout.Token);
+    }
+
+    /// <summary>What <see cref="SendOfStreamAsync"/> has last stored, as a report has it.</summary>
+    public static async Task<ImmutableDictionary<string, TableCheck>> ChecksOfStreamAsync(
+        ITargetNotes notes, CancellationToken cancellation) =>
+        ((await ReadAsync(notes, cancellation))?.Tables ?? [])
+        .ToImmutableDictionary(it => it.Table, it => new TableCheck { EqualAtMs = it.BeganAtMs });
 
     private static TableVerdict VerdictOf(
         VerificationPass pass, string table, TableResult result, Exemptions exemptions, bool reportsDifferences)

@@ -98,7 +98,7 @@ internal sealed class ShowStatements(SessionContext session)
             var connector = session.Engine.Host.ConnectorOf(entry.Connector)
                 ?? (entry.Capture is null ? null : TopicSource.Missing(entry.Connector));
             if (connector?.Delay is { } delay)
-                session.Notice($"connector {connector.Name} {delay}; see: millrace connector status {connector.Name}");
+                session.Notice($"connector {connector.Name} {delay}; see: millrace status {entry.Name}");
             else if (entry.Capture is not null && session.Engine.Host.Captures?.DelayOf(entry, table: null) is { } own)
                 session.Notice(own.Cause);
             if (entry.Input is not { } name || !catalog.Entries.TryGetValue(name, out var input))

@@ -60,7 +60,10 @@ internal sealed class VerifyStatements(SessionContext session, VerifyView statem
             throw Undecided(e.Message);
         }
         var difference = DifferenceOf(comparison, view, count);
-        await Verdicts.StoreAsync(session, entry, beganAt, isEqual: difference is null, cancellation);
+
+        // An outdated import has its own finding, which a new import ends.
+        if (difference is null || OutdatedImports.ProblemIn([entry.Name], catalog) is null)
+            await Verdicts.StoreAsync(session, entry, beganAt, isEqual: difference is null, cancellation);
         if (difference is not null)
             throw new SqlException(SqlState.AssertFailure, $"\"{statement.Name}\" differs: {difference}");
         session.Inform($"\"{statement.Name}\" equals its query in the database, with {count} row(s)");

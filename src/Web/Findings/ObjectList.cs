@@ -14,9 +14,20 @@ internal sealed class ObjectList(HealthReport health, IReadOnlyList<ConnectorRep
 {
     private const int MaxNames = 10;
     private const string ContinuesByItself = "remove the cause, and it continues by itself";
+    private const string AskOwner = "ask a user who may describe that source";
+
+    /// <summary>In the order of the list, which follows the flow of changes.</summary>
+    private static readonly string[] Kinds =
+    [
+        ObjectStatus.Pipeline, ObjectStatus.Stream, ObjectStatus.Source, ObjectId.Table, ObjectStatus.View,
+        ObjectId.Topic, ObjectStatus.Connector,
+    ];
 
     private readonly Dictionary<string, ConnectorReport> _connectors = connectors.ToDictionary(it => it.Name);
     private readonly ILookup<string?, SqlObject> _bySource = sql.ToLookup(it => it.Source);
+
+    private readonly Dictionary<string, SqlObject> _sources =
+        sql.Where(it => it.Id.Kind == ObjectId.Source).ToDictionary(it => it.Id.Name);
 
     public HealthReport Health => health;
 
@@ -25,14 +36,14 @@ internal sealed class ObjectList(HealthReport health, IReadOnlyList<ConnectorRep
         List<Draft> drafts =
         [
             .. pipelines.Select(OfPipeline),
-            .. sql.Where(it => it.Id.Kind == ObjectId.Source).Select(OfSource),
+            .. _sources.Values.Select(OfSource),
             .. sql.Where(it => it.Id.Kind == ObjectId.View).Select(OfView),
         ];
         var parts = drafts.Select(it => it.Capture).Concat(pipelines.Select(it => it.Name)).ToHashSet();
         drafts.AddRange(connectors.Where(it => !parts.Contains(it.Name)).Select(OfConnector));
         drafts.AddRange(Unreported(drafts));
-        drafts = [.. drafts.OrderBy(it => ObjectStatus.Kinds.Index().First(kind => kind.Item == it.Status.Kind).Index)
-            .ThenBy(it => it.Status.Name, StringComparer.Ordinal)];
+        drafts = [.. drafts.OrderBy(it => Array.IndexOf(Kinds, it.Id.Kind))
+            .ThenBy(it => it.Id.Name, StringComparer.Ordinal)];
         var shown = drafts.SelectMany(draft => draft.Causes, (draft, cause) => (Cause: cause, draft.Id))
             .GroupBy(it => it.Cause.Key)
             .ToDictionary(same => same.Key, same => Describe([.. same.Select(it => (it.Id, it.Cause))]));
@@ -69,15 +80,15 @@ internal sealed class ObjectList(HealthReport health, IReadOnlyList<ConnectorRep
     /// </summary>
     private static Finding Describe(List<(ObjectId Id, Cause Cause)> reached)
     {
-        var (origin, finding) = reached.OrderBy(it => it.Id != it.Cause.Origin).First().Cause;
-        var accept = reached.OrderBy(it => it.Id != origin).First().Cause.Accept;
+        var first = reached.OrderBy(it => it.Id != it.Cause.Origin).First().Cause;
+        var (origin, finding) = first;
         var others = reached.Select(it => it.Id).Where(id => id != origin).Distinct().ToList();
         var problem = !finding.IsWrong ? finding.Problem
             : $"{(finding.IsAccepted ? "Accepted" : "Wrong")} result in {origin}: {finding.Problem}";
         if (others.Count > 0)
             problem = $"{problem.TrimEnd('.')}. It also reaches {string.Join(", ", others.Take(MaxNames))}"
                 + (others.Count > MaxNames ? $" and {others.Count - MaxNames} more." : ".");
-        var remedy = finding.IsUnhealthy && accept is not null
+        var remedy = finding.IsUnhealthy && first.Accept is { } accept
             ? finding.Remedy + ". To accept it instead, " + accept : finding.Remedy;
         return finding.With(remedy) with { Problem = problem };
     }
@@ -126,11 +137,13 @@ internal sealed class ObjectList(HealthReport health, IReadOnlyList<ConnectorRep
 
     private Draft OfView(SqlObject view)
     {
-        var source = sql.FirstOrDefault(it => it.Id == new ObjectId(ObjectId.Source, view.Source ?? ""));
+        var ofSource = view.Progress?.IsSourceStopped != true ? []
+            : _sources.TryGetValue(view.Source ?? "", out var source) ? StopsOf(source)
+            : [new Cause(view.Id, new Finding("source_failed", $"The source of {view.Id} stands still.", AskOwner))];
         var status = StatusOf(view);
         return new Draft(
             view is { Source: null, Output: { } topic } ? status with { LagSeconds = health.LagOf(topic) } : status,
-            [.. StopsOf(view), .. StopsOf(source), .. health.Of(view.Id.Kind, view.Id.Name).Select(CauseOf)]);
+            [.. StopsOf(view), .. ofSource, .. health.Of(view.Id.Kind, view.Id.Name).Select(CauseOf)]);
     }
 
     private Draft OfConnector(ConnectorReport connector)
@@ -171,8 +184,8 @@ internal sealed class ObjectList(HealthReport health, IReadOnlyList<ConnectorRep
         ];
     }
 
-    private static IEnumerable<Cause> StopsOf(SqlObject? found) =>
-        found?.Progress?.Stop is { } stop ? [Stop(found.Id, stop)] : [];
+    private static IEnumerable<Cause> StopsOf(SqlObject found) =>
+        found.Progress?.Stop is { } stop ? [Stop(found.Id, stop)] : [];
 
     private static ObjectStatus StatusOf(SqlObject found) => new(found.Id.Name, found.Id.Kind, found.Progress?.State)
     {

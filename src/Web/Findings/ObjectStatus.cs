@@ -3,16 +3,12 @@ using Millrace.Connect;
 namespace Millrace.Web.Findings;
 
 /// <summary>Something that a user has made, as <c>status</c>, <c>doctor</c> and the console all show it.</summary>
-/// <param name="Kind">One of <see cref="Kinds"/>. Objects of different kinds may have the same name.</param>
+/// <param name="Kind">Objects of different kinds may have the same name.</param>
 /// <param name="State">Null for a table or a topic, which is listed only while it has a wrong result.</param>
 public sealed record ObjectStatus(string Name, string Kind, string? State)
 {
     public const string Pipeline = ObjectId.Pipeline, Stream = "stream", Source = ObjectId.Source;
     public const string View = ObjectId.View, Connector = ObjectId.Connector;
-
-    /// <summary>In the order of a list, which follows the flow of changes.</summary>
-    public static IReadOnlyList<string> Kinds { get; } =
-        [Pipeline, Stream, Source, ObjectId.Table, View, ObjectId.Topic, Connector];
 
     public bool IsHealthy => Findings.All(finding => finding.Severity == Severity.Hint);
 

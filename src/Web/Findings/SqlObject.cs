@@ -48,4 +48,8 @@ internal sealed record SqlObject(ObjectId Id)
 
 /// <param name="LagSeconds">How far it is behind its database, or else behind its inputs.</param>
 /// <param name="Stop">Why it stands still; null if it runs, is paused, or has a wrong result that says so.</param>
-internal sealed record ObjectProgress(string State, double? LagSeconds, Finding? Stop);
+internal sealed record ObjectProgress(string State, double? LagSeconds, Finding? Stop)
+{
+    /// <summary>For a view, whether its source has a <see cref="Stop"/>.</summary>
+    public bool IsSourceStopped { get; init; }
+}

@@ -42,7 +42,10 @@ internal sealed class SqlProgress(IConnectors connectors, SqlEngine engine, Cata
         var stop = status.State != QueryState.Retrying ? null
             : new Finding("view_retrying", status.Message ?? "", Cure: "") { Severity = Severity.Wait };
         var lag = Math.Max(engine.Supervisor.Lags.SecondsOf(view.Id), source?.LagSeconds ?? 0);
-        return new ObjectProgress(isWaiting ? Waiting : $"{status.State}".ToLowerInvariant(), Math.Round(lag, 1), stop);
+        return new ObjectProgress(isWaiting ? Waiting : $"{status.State}".ToLowerInvariant(), Math.Round(lag, 1), stop)
+        {
+            IsSourceStopped = source?.Stop is not null,
+        };
     }
 
     private static double? LagOf(FedPosition? position)
@@ -65,7 +68,8 @@ internal sealed class SqlProgress(IConnectors connectors, SqlEngine engine, Cata
         if (failure is null)
             return null;
         var resume = "run " + Remedy.Resume(source.Name);
-        var hasStatement = failure.Commands is not null || failure.Cure.Contains("ALTER SOURCE", StringComparison.Ordinal);
+        var hasStatement =
+            failure.Commands is not null || failure.Cure.Contains("ALTER SOURCE", StringComparison.Ordinal);
         var remedy = hasStatement ? failure.Remedy : failure.Cure == "" ? resume : failure.Remedy + ". Then " + resume;
         return new Finding(
             "source_failed", SourceOptions.Respell(failure.Problem), SourceOptions.Reword(remedy, source.Name));

@@ -31,6 +31,9 @@ public sealed partial class PageTests
     public Task OperateTrace() => FollowInPlayground("operate/trace", []);
 
     [Fact]
+    public Task OperateStatus() => FollowInPlayground("operate/status", []);
+
+    [Fact]
     public Task OperateErase() => FollowInPlayground("operate/erase", []);
 
     [Fact]

@@ -39,6 +39,36 @@ public sealed class PipelineRightsTests(SecuredServer fixture, Servers servers)
     }
 
     [Fact]
+    public async Task StatusAndVerifyHaveOnlyWhatTheCallerMaySee()
+    {
+        var server = await fixture.StartedAsync();
+        await GrantAsync(server, "seen");
+        var source = await DatabaseAsync("seen_from", "CREATE TABLE seen_t (id int PRIMARY KEY)");
+        await RunAsync(server, "team", 0, "replicate", source, await DatabaseAsync("seen_to"), "--name", "seen");
+        using var client = server.Client("team");
+        var (created, body) =
+            await client.Send("POST /sql", $"CREATE SOURCE seen FROM '{source}' FOR ALL TABLES; FLUSH");
+        Assert.True(created == HttpStatusCode.OK, body);
+
+        var verified = await RunAsync(server, "team", 0, "verify", "seen");
+        Assert.Contains("pipeline seen: equal", verified);
+        Assert.Contains("source seen: equal", verified);
+        using var stranger = server.Client("reader");
+        Assert.DoesNotContain("seen", (await stranger.Send("GET /status")).Body);
+        Assert.DoesNotContain("seen", await RunAsync(server, "reader", 5, "status", "sen"));
+        Assert.Equal(HttpStatusCode.NotFound, (await stranger.Send("POST /sql/verify?name=seen")).Status);
+
+        // The right to describe a source's tables shows it, but neither its pipeline nor any row.
+        await server.Admin.Acls.CreateAsync(
+            [Allow("reader", AclOperation.Describe, "seen.")], TestContext.Current.CancellationToken);
+        var shown = JsonNode.Parse((await stranger.Send("GET /status")).Body)!.AsArray();
+        Assert.Equal(["source"], shown.Where(it => $"{it!["name"]}" == "seen").Select(it => $"{it!["kind"]}"));
+        Assert.Contains("not compared", await RunAsync(server, "reader", 4, "verify", "seen"));
+        await client.Send("POST /sql", "DROP SOURCE seen CASCADE");
+        await RunAsync(server, "team", 0, "pipeline", "delete", "seen");
+    }
+
+    [Fact]
     public async Task APipelineRunsWithoutRightsToItsGroup()
     {
         const string Name = "groupless";

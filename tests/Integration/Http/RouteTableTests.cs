@@ -30,7 +30,7 @@ public sealed class RouteTableTests(SecuredServer fixture)
             "* /mode/{**rest}", "* /contexts/{**rest}", "* /v1/{**rest}", "GET /ui/schemas",
             "GET /ui/schemas/{*Subject}", "GET /ui/sql", "GET /views/{name}/rows", "GET /views/{name}/events",
             "POST /sql", "* /associations/{**rest}", "GET /pipelines", "POST /pipelines", "GET /ui/flow",
-            "GET /ui/flow/new", "GET /findings",
+            "GET /ui/flow/new", "GET /findings", "GET /status", "POST /sql/verify",
         ],
         ["-+++-"] =
         [

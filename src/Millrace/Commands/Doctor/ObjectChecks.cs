@@ -13,5 +13,6 @@ internal static class ObjectChecks
     /// <summary>Returns null if that port is not known, or does not respond.</summary>
     public static async Task<List<Finding>?> RunAsync(ClusterRun run) =>
         await ServerHttp.TryGetAsync(run.Arguments, "status", run.Cluster.BootstrapServers, run.Cancelled)
-            is JsonArray objects ? ObjectStatus.FindingsOf(objects.Deserialize<List<ObjectStatus>>(Answer.Json)!) : null;
+            is JsonArray objects
+            ? ObjectStatus.FindingsOf(objects.Deserialize<List<ObjectStatus>>(Answer.Json)!) : null;
 }

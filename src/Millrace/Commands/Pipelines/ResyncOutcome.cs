@@ -15,8 +15,8 @@ internal static class ResyncOutcome
     {
         if (await FinishedAsync(call, name) is not { } status)
         {
-            Console.Error.WriteLine(call.Runnable(
-                "After the copy, " + Remedy.Status(name) + " shows how many rows it has deleted."));
+            var command = call.Data is null ? $"'millrace status {name}'" : call.Runnable(Remedy.Status(name));
+            Console.Error.WriteLine($"After the copy, {command} shows how many rows it has deleted.");
             return;
         }
         var ofCopy = status.History.Reverse().TakeWhile(it => it.Kind != "copy").Reverse();

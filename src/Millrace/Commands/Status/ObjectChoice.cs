@@ -44,5 +44,5 @@ internal static class ObjectChoice
             + (hint.Length > 0 ? hint : " 'millrace status' lists them."));
     }
 
-    public static string WithKind(ObjectStatus found) => $"{found.Kind}/{found.Name}";
+    private static string WithKind(ObjectStatus found) => $"{found.Kind}/{found.Name}";
 }

@@ -36,7 +36,7 @@ internal sealed class StatusCommand
     private DocumentedCommand Build()
     {
         var command = new DocumentedCommand("status",
-            "Show the state, lag and problems of everything that you have made. The exit code is 1 unless all is healthy.",
+            "Show the state, lag and problems of all that you have made. The exit code is 1 unless all is healthy.",
             "millrace status", "millrace status shop", "millrace status source/shop -o json", "millrace status --watch")
         {
             _name, _watch,

@@ -30,7 +30,7 @@ internal static class StatusText
             LastEqual = $"{it.EqualAt:u}",
         }), Answer.Json));
         WriteFindings(ObjectStatus.FindingsOf(objects).Where(it => it.Severity != Severity.Hint), text);
-        if (objects.Find(it => it.Findings.Any(finding => finding.Severity == Severity.Hint)) is not null)
+        if (objects.Exists(it => it.Findings.Any(finding => finding.Severity == Severity.Hint)))
         {
             text.WriteLine();
             text.WriteLine("'millrace status NAME' shows the warnings.");
