@@ -1,3 +1,4 @@
+using Millrace.Base.Config;
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
@@ -53,7 +54,7 @@ public sealed partial class Binder
         return plan;
     }
 
-    /// <summary>Binds a relation. A view whose query is inlined keeps its own meaning.</summary>
+    /// <summary>Binds a relation. A view whose query is inlined keeps its own meaning, apart from the zone.</summary>
     private static Scope WithMeaningOf(Relation relation, Func<Relation, Scope> bind)
     {
         var outer = Meaning.Current.Read(relation.Database);
@@ -66,8 +67,15 @@ public sealed partial class Binder
         }
         if (relation.Meaning is not { } own)
             return bind(relation);
-        var inner = own.Renewed();
+        var inner = relation.Kind == ObjectKind.View ? own.RenewedFor(outer, relation.UsesSessionZone) : own.Renewed();
         var scope = inner.Apply(() => bind(relation));
+        if (inner.ChosenZone is { } chosen)
+        {
+            outer.Differences.UnionWith(inner.Differences);
+            if (inner.UsedZone is { } used && used.Name != chosen.Name && !(used.IsUtc && chosen.IsUtc))
+                outer.Differences.Add($"view \"{relation.Name}\" has the time zone {used.Name}, not the session's. "
+                    + $"Replace it WITH (compatibility = '{Compatibility.Newest.Name}'), or use AT TIME ZONE in it");
+        }
         outer.Uses.UnionWith(inner.Uses);
         outer.Secrets.UnionWith(inner.Secrets);
         outer.Differences.UnionWith(own.Differences);

@@ -35,6 +35,10 @@ public sealed record CatalogEntry(
     /// <summary>The rules under which the object was created, and which it keeps; 0 for those of 0.2.0.</summary>
     public int Rules { get; init; }
 
+    /// <summary>The defaults of a source or a view; see <see cref="ObjectDefaults"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Compatibility { get; init; }
+
     /// <summary>The schema with which the name begins; null for public.</summary>
     public string? Schema { get; init; }
 

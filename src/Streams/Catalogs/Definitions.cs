@@ -105,6 +105,7 @@ internal static class Definitions
             IsExternal = entry.Engine is not null,
             Source = entry.Engine is null ? entry.Source : null,
             StoreId = entry.StoreId,
+            UsesSessionZone = entry.OwnDefaults().PlainViewsUseSessionZone,
         };
     }
 

@@ -29,6 +29,9 @@ internal sealed class Meaning(SqlTimeZone? sessionZone)
     /// <summary>The database of the first source that the query reads.</summary>
     public SourceDatabase? Database { get; private set; }
 
+    /// <summary>The zone that the reading session has set, for the views that are not materialized.</summary>
+    public SqlTimeZone? ChosenZone { get; init; }
+
     /// <summary>Whether the source's zone and collations have no effect.</summary>
     public bool IgnoresSource { get; init; }
 
@@ -101,8 +104,13 @@ internal sealed class Meaning(SqlTimeZone? sessionZone)
     }
 
     /// <summary>The same meaning, for another binding of its query.</summary>
-    public Meaning Renewed() =>
-        new Meaning(sessionZone) { IgnoresSource = IgnoresSource, IsReleased = IsReleased }.Read(Database);
+    public Meaning Renewed() => Renewed(sessionZone, ChosenZone);
+
+    /// <summary>The meaning of a view that is not materialized, as a part of a query that has a zone of its session.
+    /// </summary>
+    /// <param name="takesZone">Whether the view has that zone, instead of its source's.</param>
+    public Meaning RenewedFor(Meaning reader, bool takesZone) =>
+        Renewed(takesZone ? reader.ChosenZone : null, reader.ChosenZone);
 
     public T Apply<T>(Func<T> bind)
     {
@@ -119,6 +127,10 @@ internal sealed class Meaning(SqlTimeZone? sessionZone)
     }
 
     public override string ToString() => string.Join(" and ", Uses);
+
+    private Meaning Renewed(SqlTimeZone? zone, SqlTimeZone? chosen) =>
+        new Meaning(zone) { IgnoresSource = IgnoresSource, IsReleased = IsReleased, ChosenZone = chosen }
+            .Read(Database);
 
     private SqlTimeZone ZoneOfSource()
     {

@@ -42,8 +42,9 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
     /// <summary>The name under which the catalog has the query; null for a statement.</summary>
     public string? StoredName { get; init; }
 
-    /// <summary>The session's zone. A stored query has its source's.</summary>
-    internal SqlTimeZone TimeZone { get; init; } = SqlTimeZone.Utc;
+    /// <summary>The zone that the session has set; without one, a statement has UTC. A stored query has its source's.
+    /// </summary>
+    internal SqlTimeZone? TimeZone { get; init; }
 
     /// <summary>Columns that were added after this generation of the catalog cannot be named.</summary>
     public int Generation { get; init; } = int.MaxValue;
@@ -76,8 +77,9 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
     /// <summary>Returns a reference's key, or null if it has none. It is null where no rights are checked.</summary>
     internal Func<string, byte[]?>? ReadSecret { get; init; }
 
-    internal Meaning NewMeaning() => new(StoredName is null ? TimeZone : null)
+    internal Meaning NewMeaning() => new(StoredName is null ? TimeZone ?? SqlTimeZone.Utc : null)
     {
+        ChosenZone = StoredName is null ? TimeZone : null,
         IgnoresSource = HasReleasedMeaning,
         IsReleased = HasReleasedMeaning,
     };

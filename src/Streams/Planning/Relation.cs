@@ -170,6 +170,9 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     /// <summary>That of a view's query; null if it has the meaning of the query that reads it.</summary>
     internal Meaning? Meaning { get; init; }
 
+    /// <summary>Whether a view that is not materialized takes the zone that its reader has set.</summary>
+    internal bool UsesSessionZone { get; init; }
+
     /// <summary>Why a view can no longer be planned. It then has the columns that it was defined with, and no inputs.
     /// </summary>
     internal SqlException? Problem { get; init; }

@@ -28,7 +28,7 @@ internal sealed partial class PgCatalog(PgSettings settings, int processId) : IS
     {
         session.SystemCatalog = this;
         session.SearchPath = settings.SearchPath;
-        session.TimeZone = settings.TimeZone;
+        session.TimeZone = settings.ChosenZone;
         session.RequiresOneMoment = settings.RequiresOneMoment;
         while (true)
         {

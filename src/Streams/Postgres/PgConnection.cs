@@ -22,7 +22,7 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
     private readonly Dictionary<string, Prepared> _statements = [];
     private readonly Dictionary<string, Portal> _portals = [];
     private readonly ConcurrentQueue<(string Text, bool IsWarning)> _notices = [];
-    private readonly PgSettings _settings = new(user);
+    private readonly PgSettings _settings = new(user, session.ServerDefaults);
     private readonly Lock _lock = new();
     private CancellationTokenSource? _running;
     private bool _isCancelled;

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
+using Millrace.Base.Config;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Postgres;
 
 /// <summary>The parameters of a connection. A value that the server would not honour is refused.</summary>
-internal sealed class PgSettings(string user)
+internal sealed class PgSettings(string user, Compatibility server)
 {
     /// <summary>The release of PostgreSQL whose catalog queries clients are to send.</summary>
     public const string Version = "15.0";
@@ -13,6 +14,7 @@ internal sealed class PgSettings(string user)
 
     private const string MaterializedViews = "millrace.list_materialized_views";
     private const string OneMoment = "millrace.require_one_moment";
+    private const string Auto = "auto";
     private const int MaxCustom = 100, MaxValueLength = 10_000;
 
     /// <summary>These tune PostgreSQL's planner, locks and log, and so change no result.</summary>
@@ -44,8 +46,7 @@ internal sealed class PgSettings(string user)
         new("transaction_isolation", "read committed", false, Isolation),
         new("default_transaction_isolation", "read committed", false, Isolation),
         new("search_path", "public", false, text => text),
-        new(MaterializedViews, "auto", false, text => text == "auto" ? text : Switch(text)),
-        new(OneMoment, "off", false, Switch),
+        new(MaterializedViews, Auto, false, SwitchOrAuto), new(OneMoment, "off", false, SwitchOrAuto),
         new("default_transaction_read_only", "off", true, Switch), new("transaction_read_only", "off", false, Switch),
         new("statement_timeout", "0", false, text => Milliseconds(text) is >= 0 and <= int.MaxValue ? text : null),
         new("client_min_messages", "notice", false,
@@ -88,10 +89,14 @@ internal sealed class PgSettings(string user)
     /// Whether information_schema has materialized views. Metabase adds their columns from pg_class, as it must on
     /// PostgreSQL, and would get each twice.
     /// </summary>
-    public bool ListsMaterializedViews => this[MaterializedViews] == "auto"
+    public bool ListsMaterializedViews => this[MaterializedViews] == Auto
         ? !this["application_name"].StartsWith("Metabase", StringComparison.Ordinal) : this[MaterializedViews] == "on";
 
-    public bool RequiresOneMoment => this[OneMoment] == "on";
+    /// <inheritdoc cref="Sessions.SessionContext.RequiresOneMoment"/>
+    public bool? RequiresOneMoment => IsChosen(OneMoment) && this[OneMoment] != Auto ? this[OneMoment] == "on" : null;
+
+    /// <summary>Null if the client has set no zone.</summary>
+    public SqlTimeZone? ChosenZone => IsChosen("TimeZone") ? TimeZone : null;
 
     public SqlTimeZone TimeZone => this["TimeZone"] is var name && field?.Name == name ? field : field = ZoneOf(name);
 
@@ -113,7 +118,7 @@ internal sealed class PgSettings(string user)
     public string NameOf(string name) => Require(name).Name;
 
     /// <summary>The value to which RESET returns.</summary>
-    public string InitialValue(string name) => _initial.GetValueOrDefault(NameOf(name)) ?? Require(name).Default;
+    public string InitialValue(string name) => _initial.GetValueOrDefault(NameOf(name)) ?? DefaultOf(Require(name));
 
     /// <summary>Sets a parameter of the startup message.</summary>
     public void Start(string name, string value)
@@ -170,6 +175,12 @@ internal sealed class PgSettings(string user)
 
     private static Definition Any(string name, string value) => new(name, value, IsReported: false, text => text);
 
+    private bool IsChosen(string key) =>
+        Changed.Local.ContainsKey(key) || Changed.Session.ContainsKey(key) || _initial.ContainsKey(key);
+
+    private string DefaultOf(Definition known) =>
+        known.Name == OneMoment && server.RequiresOneMoment ? Auto : known.Default;
+
     private Definition Require(string name) => _custom.GetValueOrDefault(name)
         ?? Known.GetValueOrDefault(name switch
         {
@@ -207,12 +218,14 @@ internal sealed class PgSettings(string user)
         if (known.Name == "DateStyle" && value.ToLowerInvariant() is "iso, ymd" or "iso, dmy")
             Warn("the order of DateStyle has no effect: '01/02/2024' is always January 2");
         return known.Check(value) ?? throw SqlException.Unsupported(
-            $"{known.Name} = '{value}'", hint: $"The default is '{known.Default}'.");
+            $"{known.Name} = '{value}'", hint: $"The default is '{DefaultOf(known)}'.");
     }
 
     private static Definition Only(string name, string value, bool isReported = false, params string[] synonyms) =>
         new(name, value, isReported,
             text => synonyms.Append(value).Contains(text, StringComparer.OrdinalIgnoreCase) ? value : null);
+
+    private static string? SwitchOrAuto(string text) => text == Auto ? text : Switch(text);
 
     private static string? Switch(string text) => text.ToLowerInvariant() switch
     {

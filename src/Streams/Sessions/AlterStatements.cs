@@ -1,3 +1,4 @@
+using Millrace.Base.Config;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
@@ -63,8 +64,10 @@ internal sealed class AlterStatements(SessionContext session)
     }
 
     /// <summary>The statements that create an object as it is now.</summary>
-    public static string DefinitionOf(CatalogEntry entry, Catalog catalog)
+    public static string DefinitionOf(CatalogEntry entry, Catalog catalog, Compatibility server)
     {
+        if (entry.ShownDefaults(server) is { } defaults)
+            entry = entry with { Sql = DefaultsOption.AddedTo(entry.Sql, defaults) };
         if (entry.Alterations is null)
             return string.Join(";\n", [entry.Describe(), .. entry.Capture?.Statements ?? []]);
         var declared = catalog.RelationOf(entry with { Alterations = null, Identities = null })

@@ -1,3 +1,4 @@
+using Millrace.Base.Config;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -5,7 +6,7 @@ using Millrace.Streams.Values;
 namespace Millrace.Streams.Sessions;
 
 /// <summary>Writes the statements that create a catalog's objects, apart from sources and sinks. No I/O.</summary>
-internal sealed class CatalogScript(Catalog catalog)
+internal sealed class CatalogScript(Catalog catalog, Compatibility server)
 {
     /// <summary>An object's name as a statement writes it. A function's lacks its parameters.</summary>
     public static string NameOf(CatalogEntry entry) => (entry.Schema is null ? "" : $"{SqlType.Quote(entry.Schema)}.")
@@ -76,6 +77,7 @@ internal sealed class CatalogScript(Catalog catalog)
             FirstText = hasOtherMeaning ? null : entry.Sql,
             Drop = DropOf(entry),
             Omitted = OmittedFrom(entry),
+            Defaults = entry.KeepsDefaults() ? entry.DefaultsOn(server).Column : null,
         };
     }
 

@@ -22,6 +22,9 @@ internal sealed class ComputedViews(SessionContext session, Catalog catalog, Sna
 {
     private const int MaxViews = 10;
 
+    /// <summary>Whether paused and failed views are computed too.</summary>
+    public required bool ComputesStopped { get; init; }
+
     /// <summary>Computes the views that are behind their source. Returns null if one cannot be computed.</summary>
     public Task<QueryPlan?> TryPlanOfSourcesAsync(QueryPlan plan, CancellationToken cancellation) =>
         TryInlineAsync(plan, IsComputedFromStore, cancellation);
@@ -51,7 +54,7 @@ internal sealed class ComputedViews(SessionContext session, Catalog catalog, Sna
     /// <summary>A replacement can still be taken back, so its query does not count yet.</summary>
     private bool IsComputedFromStore(Relation view) => snapshot.IsBehind(view) && view.Problem is null
         && catalog.Entries[view.Name] is { Rules: >= CatalogEntry.JoinOrderRules } entry
-        && (entry.Previous ?? entry).Sql == entry.Sql && (session.RequiresOneMoment || !IsStopped(entry));
+        && (entry.Previous ?? entry).Sql == entry.Sql && (ComputesStopped || !IsStopped(entry));
 
     /// <summary>A user may have paused a view to keep its rows, and the query of a failed one can fail again.</summary>
     private bool IsStopped(CatalogEntry view) =>
@@ -66,7 +69,7 @@ internal sealed class ComputedViews(SessionContext session, Catalog catalog, Sna
         && !plan.Root.Nodes.Any(node => node is MatchNode or ModelNode or JoinNode { AsOf: not null });
 
     /// <summary>A user who accepts different moments may have paused a view to keep its rows as they are.</summary>
-    private bool MayOvertake(Relation view) => session.RequiresOneMoment
+    private bool MayOvertake(Relation view) => ComputesStopped
         || session.Engine.Supervisor.StatusOf(catalog.Entries[view.Name]).State == QueryState.Running;
 
     /// <summary>Fixes the ends of the inputs that are not stored, since several can have one topic.</summary>

@@ -1,4 +1,5 @@
 using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Queries;
@@ -22,6 +23,12 @@ internal sealed class CreateStatements(SessionContext session)
     /// </summary>
     public Catalog? DerivedFrom { get; init; }
 
+    /// <summary>The defaults of the new views whose statements name none; null for the server's.</summary>
+    public Compatibility? Defaults { get; init; }
+
+    /// <summary>The imported views that follow their definitions if they are new and their defaults say so.</summary>
+    public IReadOnlyCollection<string> FollowsByDefault { get; init; } = [];
+
     public async Task<SqlResult> CreateAsync(CreateStatement statement, CancellationToken cancellation)
     {
         var name = statement.Name;
@@ -38,7 +45,7 @@ internal sealed class CreateStatements(SessionContext session)
             return result;
         }
         if (statement is CreateView { Kind: ObjectKind.MaterializedView } view && ImportedFrom is null)
-            await session.Sources.AwaitInputsAsync(view, cancellation);
+            await session.Sources.AwaitInputsAsync(DefaultsOption.RemovedFrom(view), cancellation);
         var entry = await session.Changes.StoreAsync(
             (catalog, id, undo) => DefineAsync(
                 statement, draft with { Id = id, Generation = catalog.Generation }, catalog, undo, cancellation),
@@ -95,7 +102,15 @@ internal sealed class CreateStatements(SessionContext session)
         var namesake = catalog.Entries.GetValueOrDefault(entry.Name);
         if (DerivedFrom is { } derived && derived.Entries.GetValueOrDefault(entry.Name)?.Id != namesake?.Id)
             throw new SqlException(SqlState.NotInPrerequisiteState, $"another statement has changed \"{entry.Name}\"");
-        entry = entry with { FollowsDefinition = ImportedFrom is not null && namesake is { FollowsDefinition: true } };
+        if (statement is CreateView view)
+        {
+            statement = DefaultsOption.RemovedFrom(view);
+            entry = WithDefaults(entry with { Sql = statement.Text }, view, namesake);
+        }
+        var startsFollowing =
+            old is null && FollowsByDefault.Contains(entry.Name) && entry.OwnDefaults().FollowsImportedDefinitions;
+        var keepsFollowing = ImportedFrom is not null && namesake is { FollowsDefinition: true };
+        entry = entry with { FollowsDefinition = startsFollowing || keepsFollowing };
         entry = entry with { FirstName = namesake is null ? catalog.FreeFirstName(entry.Name) : namesake.FirstName };
         statement = entry.Named(statement);
         if (statement is CreateModel model)
@@ -135,6 +150,15 @@ internal sealed class CreateStatements(SessionContext session)
                 + "the target, and create the sink again. If this statement fails, resume its connector instead");
         }
         return entry;
+    }
+
+    /// <summary>A replaced view keeps its defaults, unless the statement names others.</summary>
+    private CatalogEntry WithDefaults(CatalogEntry entry, CreateView statement, CatalogEntry? replaced)
+    {
+        var server = session.Engine.Host.Compatibility;
+        var named = DefaultsOption.In(statement.Options);
+        return named is null && replaced is not null ? entry with { Compatibility = replaced.Compatibility }
+            : entry.WithDefaults(named ?? Defaults ?? server, server);
     }
 
     /// <summary>An import can materialize a view that it has created before, which then counts as a new one.</summary>

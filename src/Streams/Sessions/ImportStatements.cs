@@ -1,3 +1,4 @@
+using Millrace.Base.Config;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Importing;
 using Millrace.Streams.Inputs;
@@ -20,12 +21,20 @@ internal sealed class ImportStatements(SessionContext session, ImportViews impor
 
     public async Task<SqlResult> ImportAsync(CancellationToken cancellation)
     {
-        var follows = new Options(import.Options, FollowOption).Flag(FollowOption);
+        var follows = new Options(import.Options, FollowOption, DefaultsOption.Name).Flag(FollowOption);
+        var defaults = DefaultsOption.In(import.Options);
         var plan = await PlanAsync(cancellation);
+        var creations = new CreateStatements(session)
+        {
+            ReplacesModel = true,
+            ImportedFrom = import.Source.Text,
+            Defaults = defaults,
+            FollowsByDefault = follows is null ? [.. plan.Views] : [],
+        };
         try
         {
             foreach (var statement in plan.Statements)
-                await CreateAsync(statement, Creations, cancellation);
+                await CreateAsync(statement, creations, cancellation);
         }
         catch (SqlException)
         {
@@ -57,14 +66,23 @@ internal sealed class ImportStatements(SessionContext session, ImportViews impor
             await objects.LimitLockWaitsAsync();
             plan = await PlanAsync(objects, before, source);
         }
-        var creations =
-            new CreateStatements(session) { ReplacesModel = true, ImportedFrom = source.Name, DerivedFrom = before };
+        var creations = new CreateStatements(session)
+        {
+            ReplacesModel = true,
+            ImportedFrom = source.Name,
+            DerivedFrom = before,
+            Defaults = DefaultsOf(plan, before),
+        };
         foreach (var statement in plan.Statements)
         {
             await CreateAsync(statement, creations, cancellation);
             session.Notice($"imported {statement.Kind.Keywords().ToLowerInvariant()} {statement.Name}");
         }
     }
+
+    /// <summary>An inner view that a followed definition adds gets the defaults of the view that needs it.</summary>
+    private Compatibility? DefaultsOf(ImportPlan plan, Catalog before) =>
+        before.Find(plan.Views.First())?.DefaultsOn(session.Engine.Host.Compatibility);
 
     private async Task<Catalog> WithFollowingAsync(
         Catalog catalog, ImportPlan plan, bool follows, CancellationToken cancellation)

@@ -88,7 +88,7 @@ internal sealed class QueryHealth(SessionContext session)
             session.Notice($"the result can differ from the source's: {difference}");
         if (ImportWarningOf(plan) is { } outdated)
             session.Notice(outdated);
-        if (!session.TimeZone.IsUtc && plan.Meaning.UsedZone is { } zone && zone.Name != session.TimeZone.Name)
+        if (session.TimeZone is { IsUtc: false } own && plan.Meaning.UsedZone is { } zone && zone.Name != own.Name)
             session.Notice($"the query is stored with the time zone {zone.Name}, not the session's; use AT TIME ZONE");
         foreach (var input in plan.Inputs)
         {

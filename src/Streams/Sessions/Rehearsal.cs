@@ -17,6 +17,9 @@ internal sealed class Rehearsal(SessionContext session, Catalog stored, Cancella
 
     public Catalog Catalog { get; private set; } = stored;
 
+    /// <summary>Writes the statements of the stored objects.</summary>
+    public CatalogScript Script => new(Stored, session.Engine.Host.Compatibility);
+
     /// <summary>Whether an object is already what a statement declares.</summary>
     public bool IsCurrent(ScriptObject present, string text) => present.IsWrittenAs(text) || Resolved(text) switch
     {

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Millrace.Base.Config;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -20,6 +21,12 @@ internal sealed partial record ScriptObject(string Kind, string Name, string Tex
 
     /// <summary>What the object has that its text does not say.</summary>
     public string? Omitted { get; init; }
+
+    /// <summary>The defaults of a view of the catalog, which <see cref="Text"/> does not name.</summary>
+    public Compatibility? Defaults { get; init; }
+
+    /// <summary>The statement that gives the object the same defaults on any server.</summary>
+    public string ExportedText => Defaults is null ? Text : DefaultsOption.AddedTo(Text, Defaults);
 
     /// <exception cref="SqlException">The statement declares nothing.</exception>
     public static ScriptObject Of(Statement statement, Catalog catalog)
@@ -49,9 +56,16 @@ internal sealed partial record ScriptObject(string Kind, string Name, string Tex
     public static string Unconditional(string text, bool replaces = false) =>
         Conditions().Replace(text, replaces ? "CREATE OR REPLACE ${kind}" : "CREATE ${kind}");
 
-    /// <summary>Comments, white space and the case of words do not count.</summary>
-    public bool IsWrittenAs(string text) =>
-        TokensOf(text).SequenceEqual(TokensOf(Text)) || TokensOf(text).SequenceEqual(TokensOf(FirstText ?? Text));
+    /// <summary>Comments, white space and the case of words do not count. The text need not name the defaults.
+    /// </summary>
+    public bool IsWrittenAs(string text)
+    {
+        if (Defaults is not null && Parser.Parse(text)[0] is CreateView view
+            && DefaultsOption.In(view.Options) == Defaults)
+            text = DefaultsOption.RemovedFrom(text);
+        return TokensOf(text).SequenceEqual(TokensOf(Text))
+            || TokensOf(text).SequenceEqual(TokensOf(FirstText ?? Text));
+    }
 
     private static IEnumerable<(TokenKind, string)> TokensOf(string text)
     {

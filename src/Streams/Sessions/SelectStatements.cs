@@ -19,12 +19,17 @@ internal sealed class SelectStatements(SessionContext session, Catalog catalog, 
     private static readonly TimeSpan CatchUpWait = TimeSpan.FromMilliseconds(100), LongWait = TimeSpan.FromSeconds(1);
 
     /// <summary>Limits each attempt at one moment, with all its requests.</summary>
-    private TimeSpan AttemptTimeout => TimeSpan.FromSeconds(session.RequiresOneMoment ? 10 : 2);
+    private TimeSpan AttemptTimeout => TimeSpan.FromSeconds(RequiresOneMoment ? 10 : 2);
 
     /// <summary>Null if the statement cannot compute views that are behind.</summary>
     public InlineViews? Inline { get; init; }
 
-    private ComputedViews? Computed => Inline is null ? null : new ComputedViews(session, catalog, snapshot, Inline);
+    /// <summary>Whether the statement fails, instead of warning, if its related views have no common position.
+    /// </summary>
+    public bool RequiresOneMoment { get; init; }
+
+    private ComputedViews? Computed => Inline is null ? null
+        : new ComputedViews(session, catalog, snapshot, Inline) { ComputesStopped = RequiresOneMoment };
 
     /// <summary>Returns null if the plan reads a topic, or no relation.</summary>
     public StoredQuery? AsStored(QueryPlan plan) =>
@@ -43,7 +48,7 @@ internal sealed class SelectStatements(SessionContext session, Catalog catalog, 
                 + "views that are behind from their inputs; see SHOW QUERIES");
             return await ReadAsync(computed, AsStored(computed), cancellation);
         }
-        if (!session.RequiresOneMoment)
+        if (!RequiresOneMoment)
             return await ReadAsync(plan, stored, cancellation);
         await WarnAsync(plan, snapshot.Has, cancellation);
         throw new SqlException(SqlState.SerializationFailure,
@@ -101,7 +106,7 @@ internal sealed class SelectStatements(SessionContext session, Catalog catalog, 
                 ? await AttemptAsync(token => views.TryPlanAsync(plan, token), cancellation) : null;
             if (computed is not null && await TryComputeSmallAsync(computed, positions, cancellation) is { } batches)
                 return Result(plan, _ => batches.ToAsyncEnumerable().Select(Checked), cancellation);
-            if (!session.RequiresOneMoment)
+            if (!RequiresOneMoment)
             {
                 session.Notice("the result can mix different moments, because a view that it reads was behind its "
                     + "inputs. A materialized view of this query has one moment");

@@ -33,11 +33,14 @@ internal sealed class SessionContext(SqlEngine engine, SqlCaller caller) : IDisp
     /// <inheritdoc cref="SqlSession.Inform"/>
     public Action<string> Inform { get => field ?? Notice; set; }
 
-    /// <summary>The zone of statements. Views do not take it.</summary>
-    public SqlTimeZone TimeZone { get; set; } = SqlTimeZone.Utc;
+    /// <summary>The zone that the client has set; null if it has set none.</summary>
+    public SqlTimeZone? TimeZone { get; set; }
 
-    /// <summary>Whether a statement fails, instead of warning, if its related views have no common position.</summary>
-    public bool RequiresOneMoment { get; set; }
+    /// <summary>
+    /// Whether a statement fails, instead of warning, if its related views have no common position. Null leaves that
+    /// to the defaults of the views that it reads.
+    /// </summary>
+    public bool? RequiresOneMoment { get; set; }
 
     public Permissions Permissions => field ??= new Permissions(this);
 

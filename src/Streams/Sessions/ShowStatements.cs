@@ -126,7 +126,7 @@ internal sealed class ShowStatements(SessionContext session)
     {
         var relation = await session.Permissions.DescribableAsync(statement.Name, catalog, cancellation);
         return TextRows("SHOW", statement, statement.ShowsDefinition
-            ? [[AlterStatements.DefinitionOf(catalog.Require(statement.Name), catalog)]]
+            ? [[AlterStatements.DefinitionOf(catalog.Require(statement.Name), catalog, session.Engine.Host.Compatibility)]]
             : relation.Columns.Select(
                 (column, i) => new[] { column.Name, $"{column.Type}", string.Join(", ", Constraints(column, i)) }));
 

@@ -94,22 +94,25 @@ internal sealed class SourceStatements(SessionContext session)
         where option.Name.Text != "password"
         select $"{option.Name.Text} = {SqlText.Quote(option.Name.Text == "url" ? "..." : option.Value)}");
 
-    private CatalogEntry EntryOf(CreateSource statement, CatalogEntry draft, PlannedCapture capture) =>
-        draft with
+    private CatalogEntry EntryOf(CreateSource statement, CatalogEntry draft, PlannedCapture capture)
+    {
+        var server = session.Engine.Host.Compatibility;
+        var defaults = DefaultsOption.In(statement.Options) ?? server;
+        return draft.WithDefaults(defaults, server) with
         {
             Id = CatalogEntry.NewId(),
-            Rules = IsNative(statement) ? CatalogEntry.NativeRules : draft.Rules,
-            Sql = TextOf(statement, capture.Database),
+            Rules = (IsNative(statement) ?? defaults.HasNativeSemantics) ? CatalogEntry.NativeRules : draft.Rules,
+            Sql = DefaultsOption.RemovedFrom(TextOf(statement, capture.Database)),
             Capture = capture.Capture with
             {
                 Aliases = AliasesOf(statement, capture.Tables),
-                HasFlatNames = !session.Engine.Host.Compatibility.KeepsSourceSchemas,
+                HasFlatNames = !defaults.KeepsSourceSchemas,
             },
         };
+    }
 
-    private static bool IsNative(CreateSource statement) =>
-        new Options(statement.Options.Where(it => it.Name.Text == NativeOption), NativeOption).Flag(NativeOption)
-        ?? false;
+    private static bool? IsNative(CreateSource statement) =>
+        new Options(statement.Options.Where(it => it.Name.Text == NativeOption), NativeOption).Flag(NativeOption);
 
     private static Catalog With(Catalog catalog, CreateSource statement, CatalogEntry source, PlannedCapture capture)
     {

@@ -1,3 +1,4 @@
+using Millrace.Base.Config;
 using Millrace.Streams.Binding;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Expressions;
@@ -39,9 +40,11 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
     /// </summary>
     internal IReadOnlyList<string> SearchPath { get; set; } = [SchemaNames.Public];
 
-    internal SqlTimeZone TimeZone { get => _session.TimeZone; set => _session.TimeZone = value; }
+    internal SqlTimeZone? TimeZone { get => _session.TimeZone; set => _session.TimeZone = value; }
 
-    internal bool RequiresOneMoment { get => _session.RequiresOneMoment; set => _session.RequiresOneMoment = value; }
+    internal bool? RequiresOneMoment { get => _session.RequiresOneMoment; set => _session.RequiresOneMoment = value; }
+
+    internal Compatibility ServerDefaults => _session.Engine.Host.Compatibility;
 
     /// <summary>Set while a transaction's queries must repeat their results.</summary>
     internal RepeatableReads? Reads

@@ -23,7 +23,7 @@ internal sealed class ViewDefinitions(SessionContext session)
         var read = relation.Plan?.Inputs ?? relation.Uses.Select(it => catalog.RelationOf(catalog.Entries[it]));
         await session.Permissions.RequireReadAsync([.. read.Where(it => it.Topic is not null)], cancellation);
         if (ViewKeys.Choose(relation, replacement?.Before, catalog, replacement?.MayReshape == true,
-            session.Engine.Host.Compatibility.InfersSmallestViewKey) is { } key)
+            entry.DefaultsOn(session.Engine.Host.Compatibility).InfersSmallestViewKey) is { } key)
         {
             var isNewStatement = old is null && undo.Count == 0 && entry.ImportedFrom is null && !session.IsRehearsal;
             if (isNewStatement && ViewKeys.NoticeOf(relation, key) is { } notice)

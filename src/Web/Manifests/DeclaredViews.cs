@@ -20,11 +20,11 @@ internal sealed partial class DeclaredViews(ManifestScope scope) : ISectionContr
     public Task<List<Declaration>> ListAsync()
     {
         var listed = new List<Declaration>();
-        foreach (var found in new CatalogScript(scope.Rehearsal.Stored).Of(scope.Entries))
+        foreach (var found in scope.Rehearsal.Script.Of(scope.Entries))
         {
             var named = Numbered(found, _present.Keys);
             _present[(named.Kind, named.Name)] = named;
-            listed.Add(Describe(named with { Text = WithoutSecrets(named.Text) }));
+            listed.Add(Describe(named with { Text = WithoutSecrets(named.ExportedText) }));
             if (named.Omitted is { } omitted)
                 scope.Warnings.Add($"the statement of {named.Kind} {named.Name} may lack {omitted}");
         }

@@ -1,0 +1,34 @@
+using Millrace.Base.Config;
+using Millrace.Streams.Syntax;
+
+namespace Millrace.Streams.Catalogs;
+
+/// <summary>The column of the table of defaults that a source or a view keeps from its creation. No I/O.</summary>
+internal static class ObjectDefaults
+{
+    /// <summary>Whether the object is of a kind that has defaults of its own.</summary>
+    public static bool KeepsDefaults(this CatalogEntry entry) =>
+        entry is { Kind: ObjectKind.View or ObjectKind.MaterializedView } or { Capture: not null };
+
+    public static Compatibility DefaultsOn(this CatalogEntry entry, Compatibility server) =>
+        server.OfObject(entry.Compatibility);
+
+    /// <summary>For the rows of release 0.7.0 and later, which an object never takes from its server.</summary>
+    public static Compatibility OwnDefaults(this CatalogEntry entry) => entry.DefaultsOn(Compatibility.Current);
+
+    /// <summary>An object without a stored column follows a server with older defaults, so there it stores 0.6 too.
+    /// </summary>
+    public static CatalogEntry WithDefaults(this CatalogEntry entry, Compatibility defaults, Compatibility server)
+    {
+        var isImplied = server.OfObject(stored: null).Column == defaults.Column;
+        return entry with { Compatibility = defaults.StoredName ?? (isImplied ? null : defaults.Column.Name) };
+    }
+
+    /// <summary>What SHOW CREATE must add to the object's statement; null for nothing.</summary>
+    public static Compatibility? ShownDefaults(this CatalogEntry entry, Compatibility server)
+    {
+        var defaults = entry.DefaultsOn(server);
+        return entry.KeepsDefaults() && (server.ShowCreateNamesDefaults || defaults.Column != server.Column)
+            ? defaults : null;
+    }
+}
