@@ -106,9 +106,8 @@ internal sealed class Meaning(SqlTimeZone? sessionZone)
     /// <summary>The same meaning, for another binding of its query.</summary>
     public Meaning Renewed() => Renewed(sessionZone, ChosenZone);
 
-    /// <summary>The meaning of a view that is not materialized, as a part of a query that has a zone of its session.
-    /// </summary>
-    /// <param name="takesZone">Whether the view has that zone, instead of its source's.</param>
+    /// <summary>The meaning of a view that is not materialized, as a part of another query.</summary>
+    /// <param name="takesZone">Whether the reader's <see cref="ChosenZone"/> replaces the source's zone.</param>
     public Meaning RenewedFor(Meaning reader, bool takesZone) =>
         Renewed(takesZone ? reader.ChosenZone : null, reader.ChosenZone);
 

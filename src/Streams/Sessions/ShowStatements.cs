@@ -125,8 +125,9 @@ internal sealed class ShowStatements(SessionContext session)
         DescribeStatement statement, Catalog catalog, CancellationToken cancellation)
     {
         var relation = await session.Permissions.DescribableAsync(statement.Name, catalog, cancellation);
+        var server = session.Engine.Host.Compatibility;
         return TextRows("SHOW", statement, statement.ShowsDefinition
-            ? [[AlterStatements.DefinitionOf(catalog.Require(statement.Name), catalog, session.Engine.Host.Compatibility)]]
+            ? [[AlterStatements.DefinitionOf(catalog.Require(statement.Name), catalog, server)]]
             : relation.Columns.Select(
                 (column, i) => new[] { column.Name, $"{column.Type}", string.Join(", ", Constraints(column, i)) }));
 

@@ -15,7 +15,8 @@ namespace Millrace.Streams.Sessions;
 /// </summary>
 internal sealed class ViewPositions
 {
-    public const string OptOut = "SET millrace.require_one_moment = off accepts rows of different moments.";
+    public const string OptOut =
+        "On the SQL port, SET millrace.require_one_moment = off accepts rows of different moments.";
 
     private readonly SessionContext _session;
     private readonly Catalog _catalog;

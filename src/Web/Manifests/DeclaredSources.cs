@@ -53,8 +53,10 @@ internal sealed class DeclaredSources(ManifestScope scope) : ISectionControl
     {
         var described = _fields.Describe(ManifestFormat.Sources, source.Name, ControlOf(source.Name).StoredIn(Catalog));
         described.Values[Rename.Name] = source.Capture?.Aliases is { } aliases ? Declaration.MapOf(aliases) : null;
-        described.Values[NativeSemantics.Name] = source.Rules >= CatalogEntry.NativeRules;
-        return described;
+        var isNative = source.Rules >= CatalogEntry.NativeRules;
+        described.Values[NativeSemantics.Name] = isNative;
+        return isNative != source.OwnDefaults().HasNativeSemantics ? described
+            : described with { Implied = [.. described.Implied, NativeSemantics.Name] };
     }
 
     private async Task<ManifestStep> CheckCreationAsync(ObjectChange change)

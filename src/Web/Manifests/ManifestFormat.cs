@@ -69,10 +69,8 @@ internal static class ManifestFormat
         new("replication_factor", FieldType.Number, "The replicas of a new topic.") { Range = (1, short.MaxValue) };
 
     public static readonly Field NativeSemantics = new("native_semantics", FieldType.Flag,
-        "Give the tables their database's meaning in every view. It cannot change.")
-    {
-        Default = false,
-    };
+        "Give the tables their database's meaning in every view; on by default with compatibility 0.7. It cannot "
+        + "change.");
 
     public static readonly Section Topics = new("topic", "Topics by name.", Partitions, ReplicationFactor, Config);
 
