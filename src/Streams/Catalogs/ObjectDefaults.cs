@@ -11,7 +11,8 @@ internal static class ObjectDefaults
         entry is { Kind: ObjectKind.View or ObjectKind.MaterializedView } or { Capture: not null };
 
     public static Compatibility DefaultsOn(this CatalogEntry entry, Compatibility server) =>
-        server.OfObject(entry.Compatibility);
+        entry is { Compatibility: null, Capture.HasFlatNames: true } // Release 0.6.0 stored only this effect.
+            ? Compatibility.Columns.Last(it => !it.KeepsSourceSchemas) : server.OfObject(entry.Compatibility);
 
     /// <summary>For the rows of release 0.7.0 and later, which an object never takes from its server.</summary>
     public static Compatibility OwnDefaults(this CatalogEntry entry) => entry.DefaultsOn(Compatibility.Current);

@@ -17,7 +17,7 @@ internal sealed class ImportStatements(SessionContext session, ImportViews impor
 
     private Catalog Catalog => session.Engine.Catalog.Current;
 
-    private CreateStatements Creations => new(session) { ReplacesModel = true, ImportedFrom = import.Source.Text };
+    private Compatibility ServerDefaults => session.Engine.Host.Compatibility;
 
     public async Task<SqlResult> ImportAsync(CancellationToken cancellation)
     {
@@ -46,6 +46,8 @@ internal sealed class ImportStatements(SessionContext session, ImportViews impor
             session.Notice($"imported {statement.Kind.Keywords().ToLowerInvariant()} {statement.Name}");
         foreach (var index in plan.Indexes)
             await ReportingAsync($"{index} is left out", () => CreateIndexAsync(index, cancellation));
+        if (defaults is not null)
+            WarnOfOtherDefaults(plan, defaults);
         if (follows is { } isWanted)
             await session.Engine.ChangeAsync(it => WithFollowingAsync(it, plan, isWanted, cancellation), cancellation);
         return new SqlResult("IMPORT VIEW");
@@ -80,9 +82,17 @@ internal sealed class ImportStatements(SessionContext session, ImportViews impor
         }
     }
 
+    private void WarnOfOtherDefaults(ImportPlan plan, Compatibility wanted)
+    {
+        var views = plan.Views.Select(Catalog.Find).OfType<CatalogEntry>();
+        foreach (var view in views.Where(it => it.DefaultsOn(ServerDefaults).Column != wanted))
+            session.Notice($"option {DefaultsOption.Name} has no effect on \"{view.Name}\", which keeps the defaults "
+                + "of its first import; to change them, drop it first");
+    }
+
     /// <summary>An inner view that a followed definition adds gets the defaults of the view that needs it.</summary>
     private Compatibility? DefaultsOf(ImportPlan plan, Catalog before) =>
-        before.Find(plan.Views.First())?.DefaultsOn(session.Engine.Host.Compatibility);
+        before.Find(plan.Views.First())?.DefaultsOn(ServerDefaults);
 
     private async Task<Catalog> WithFollowingAsync(
         Catalog catalog, ImportPlan plan, bool follows, CancellationToken cancellation)
@@ -161,7 +171,13 @@ internal sealed class ImportStatements(SessionContext session, ImportViews impor
         }
         else if (now is null || now.Kind == old.Kind)
         {
-            await Creations.CreateAsync(
+            var creations = new CreateStatements(session)
+            {
+                ReplacesModel = true,
+                ImportedFrom = import.Source.Text,
+                Defaults = old.DefaultsOn(ServerDefaults),
+            };
+            await creations.CreateAsync(
                 (CreateStatement)old.Parse() with { Name = statement.Name }, CancellationToken.None);
         }
         else

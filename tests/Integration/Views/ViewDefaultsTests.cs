@@ -42,7 +42,8 @@ public sealed class ViewDefaultsTests(Servers servers) : IAsyncLifetime
         Assert.Equal(["off"], await _sql.RunAsync("SHOW millrace.require_one_moment"));
         await RestartAsync("0.7");
         Assert.Equal(["auto"], await _sql.RunAsync("SHOW millrace.require_one_moment"));
-        await _sql.RunAsync(Sum("old").Replace("CREATE", "CREATE OR REPLACE", Ordinal));
+        var replacement = Sum("old").Replace("CREATE", "CREATE OR REPLACE", Ordinal);
+        await _sql.RunAsync(replacement);
         await _sql.RunAsync($"{Sum("new")}; {Sum("pinned WITH (compatibility = '0.6')")}");
         await _sql.RunAsync("PAUSE old; PAUSE new; PAUSE pinned; INSERT INTO t VALUES (2, 1)");
 
@@ -54,7 +55,7 @@ public sealed class ViewDefaultsTests(Servers servers) : IAsyncLifetime
 
         await RestartAsync("current");
         await AssertHasOneMomentAsync(_sql, "new");
-        Assert.Equal([Sum("old")], await _sql.RunAsync("SHOW CREATE old"));
+        Assert.Equal([replacement], await _sql.RunAsync("SHOW CREATE old"));
         Assert.Equal([Sum("new WITH (compatibility = '0.7')")], await _sql.RunAsync("SHOW CREATE new"));
         Assert.Contains("must be 0.3, 0.5", await _sql.FailsAsync(Sum("odd WITH (compatibility = 7)")), Ordinal);
     }
@@ -71,7 +72,8 @@ public sealed class ViewDefaultsTests(Servers servers) : IAsyncLifetime
         await _sql.RunAsync($"{Table}; INSERT INTO t VALUES (1, 1); {Sum("s")}; {Grouped}");
         var export = await _server.RunAsync(0, "export");
         var port = FreePort.Next();
-        await using var other = await MillraceServer.Start("--sql", $"127.0.0.1:{port}", "--set", $"compatibility={to}");
+        await using var other =
+            await MillraceServer.Start("--sql", $"127.0.0.1:{port}", "--set", $"compatibility={to}");
         await using var sql = await SqlOverPort.OpenAsync(port);
 
         await ApplyAsync(other, export);
@@ -141,6 +143,8 @@ public sealed class ViewDefaultsTests(Servers servers) : IAsyncLifetime
             IMPORT VIEW old, new FROM SOURCE imp; IMPORT VIEW fixed FROM SOURCE imp WITH (follow = false);
             IMPORT VIEW pinned FROM SOURCE imp WITH (compatibility = '0.6'); IMPORT VIEW fixed FROM SOURCE imp
             """);
+        await _sql.RunAsync("IMPORT VIEW old FROM SOURCE imp WITH (compatibility = '0.7')");
+        Assert.Contains("has no effect on \"old\"", _sql.Notices, Ordinal);
         var before = await postgres.RunAsync("TABLE old");
 
         await DefineAsync("id > 1");

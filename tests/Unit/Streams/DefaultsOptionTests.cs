@@ -24,5 +24,6 @@ public sealed class DefaultsOptionTests
     [InlineData("(topic = compatibility, COMPATIBILITY = 0.6)", "(topic = compatibility)")]
     [InlineData("(pass_trace, 'compatibility' '0.6' /* old */, key = 'a')", "(pass_trace, key = 'a')")]
     public void OtherOptionsStay(string given, string left) => Assert.Equal(
-        $"CREATE TABLE v WITH {left} AS TABLE t", DefaultsOption.RemovedFrom($"CREATE TABLE v WITH {given} AS TABLE t"));
+        $"CREATE TABLE v WITH {left} AS TABLE t",
+        DefaultsOption.RemovedFrom($"CREATE TABLE v WITH {given} AS TABLE t"));
 }
