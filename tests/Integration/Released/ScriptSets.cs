@@ -21,6 +21,10 @@ public static class ScriptSets
 
     public static IEnumerable<TheoryDataRow<string>> Release03Defaults => Members(nameof(Release03Defaults));
 
+    public static IEnumerable<TheoryDataRow<string>> Release06 => Members(nameof(Release06));
+
+    public static IEnumerable<TheoryDataRow<string>> Release06Defaults => Members(nameof(Release06Defaults));
+
     private static IEnumerable<TheoryDataRow<string>> Members(string set) => ReleasedScript.All
         .Where(script => SetOf(script) == set).Select(script => new TheoryDataRow<string>(script.Name));
 
@@ -28,8 +32,11 @@ public static class ScriptSets
     {
         _ when script.Name is "0.3.0/archive" or "0.3.0/defaults-sql" => nameof(ShortForm),
         _ when script.Name is "0.5.0/start-quick-start" or "0.5.0/start-replicate" => nameof(ShortForm),
+        _ when script.Name is "0.6.0/defaults-unset" => nameof(ShortForm),
         _ when script.Name.StartsWith("0.3.0/defaults-", StringComparison.Ordinal) => nameof(Release03Defaults),
         _ when script.Name.StartsWith("0.3.0/", StringComparison.Ordinal) => nameof(Release03),
+        _ when script.Name.StartsWith("0.6.0/defaults-", StringComparison.Ordinal) => nameof(Release06Defaults),
+        _ when script.Name.StartsWith("0.6.0/", StringComparison.Ordinal) => nameof(Release06),
         var needs when needs.Contains("etcd") => nameof(Cluster),
         var needs when needs.Contains("dotnet") => nameof(Packages),
         var needs when needs.Contains("pg_dump") => nameof(Pipelines),
