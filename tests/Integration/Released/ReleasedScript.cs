@@ -29,6 +29,7 @@ internal sealed record ReleasedScript(string Name)
         ["redis-server"] = "redis",
         ["mongod"] = "mongodb",
         ["mariadb-install-db"] = "mariadb",
+        ["mysqld"] = "mysql",
     };
 
     public static IEnumerable<ReleasedScript> All =>
