@@ -19,8 +19,7 @@ internal sealed class FutureTimes(Relation relation)
     /// <summary>The warning of a future row ends when later records span this time.</summary>
     private const long WarningTime = 60 * Times.Second;
 
-    /// <summary>Without an idle timeout the clock has no effect. ksqlDB's stream time has no limit either.</summary>
-    private readonly bool _isGuarded = relation is { IdleTimeout: > 0, Layout: null };
+    private readonly bool _isGuarded = Guards(relation);
     private long _simulatedRows;
     private FutureRow? _latest;
 
@@ -29,6 +28,9 @@ internal sealed class FutureTimes(Relation relation)
 
     /// <summary>Whether the limited times count. A single row does not show that the times are simulated.</summary>
     public bool AreLimited => FollowsClock || _simulatedRows < 2;
+
+    /// <summary>Without an idle timeout the clock has no effect. ksqlDB's stream time has no limit either.</summary>
+    public static bool Guards(Relation relation) => relation is { IdleTimeout: > 0, Layout: null };
 
     /// <summary>Whether a recent row was limited, and its time has yet to come.</summary>
     public bool HasWaitingRow(long now) => AreLimited && _latest?.Time > now;

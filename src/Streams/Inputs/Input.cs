@@ -21,6 +21,9 @@ internal readonly record struct Held(long Offset, ChangeKind Kind, Datum[] Row, 
     /// <summary>Whether the row of a dropped record has its key.</summary>
     public bool HasKey { get; init; }
 
+    /// <summary>Whether the record has the header of <see cref="GivenTimes"/>.</summary>
+    public bool HasGivenTime { get; init; }
+
     public Mismatch? Mismatch { get; init; }
 
     /// <summary>Set only in a stream of change events.</summary>
@@ -237,9 +240,10 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
                 + "after it may be wrong; use one partition for a table that is truncated");
         if (held.Kind == ChangeKind.Put && _time >= 0 && !held.Row[_time].IsNull)
         {
-            partition.MaxTime = Math.Max(partition.MaxTime, held.Row[_time].Long);
+            var time = held.Row[_time].Long;
+            partition.MaxTime = Math.Max(partition.MaxTime, time);
             partition.MaxLimitedTime = Math.Max(partition.MaxLimitedTime,
-                FutureTimes.Limit(held.Row[_time].Long, held.Row[_recordTime].Long, feed.Now));
+                held.HasGivenTime ? time : FutureTimes.Limit(time, held.Row[_recordTime].Long, feed.Now));
             partition.ActiveAt = Clock;
         }
         feed.Trace = held.Trace;

@@ -19,6 +19,7 @@ internal static class RecordDecoding
                 Mismatch = decoder.Mismatch,
                 Arrival = kind == ChangeKind.Put ? decoder.ArrivalOf(record) : default,
                 CountedTimes = kind == ChangeKind.Put ? decoder.CountedTimes : 0,
+                HasGivenTime = record.HeaderCount == 1 && GivenTimes.AreIn(record),
                 Trace = withTrace ? TraceHeaders.Of(record) : null,
             };
         }

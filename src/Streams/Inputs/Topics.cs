@@ -284,9 +284,12 @@ internal static class Topics
         }, null, cancellation);
 
     /// <summary>Writes the record of an inserted row, whose value may be empty.</summary>
+    /// <param name="hasGivenTime">Whether it gets the header of <see cref="GivenTimes"/>.</param>
     public static void Insert(this TransactionalProducer producer, string topic, (byte[]? Key, byte[] Value) record,
-        long timestamp, CancellationToken cancellation) => producer.Produce(topic, new Record
+        long timestamp, CancellationToken cancellation, bool hasGivenTime = false) => producer.Produce(topic, new Record
         {
+            HeaderCount = hasGivenTime ? 1 : 0,
+            HeaderBytes = hasGivenTime ? GivenTimes.Header : null,
             Timestamp = timestamp,
             HasKey = record.Key is not null,
             Key = record.Key,

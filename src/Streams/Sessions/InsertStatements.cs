@@ -41,8 +41,9 @@ internal sealed class InsertStatements(SessionContext session)
                 producer.Open(cancellation);
                 foreach (var values in rows.Batches.ToBlockingEnumerable(cancellation).SelectMany(batch => batch.Rows))
                 {
-                    var now = session.Engine.Host.Time.GetUtcNow().ToUnixTimeMilliseconds();
-                    producer.Insert(target.Topic!, encoder.Encode(insertion.Place(values, row)), now, cancellation);
+                    var now = session.Engine.Host.Time.GetUtcNow();
+                    producer.Insert(target.Topic!, encoder.Encode(insertion.Place(values, row)),
+                        now.ToUnixTimeMilliseconds(), cancellation, HasGivenTime(target, row, now));
                     count++;
                 }
                 producer.Commit(CancellationToken.None);
@@ -110,4 +111,10 @@ internal sealed class InsertStatements(SessionContext session)
             await session.Router.CreateTopicAsync(target.Topic!, target.Key is not null, cancellation, partitions: -1);
         await session.Permissions.RequireAsync(TopicOperation.Write, [target], cancellation);
     }
+
+    /// <summary>Only a row that would be limited gets the header, so other records stay as producers write them.
+    /// </summary>
+    private bool HasGivenTime(Relation target, Datum[] row, DateTimeOffset now) =>
+        !session.Engine.Host.Compatibility.LimitsInsertedTimes && FutureTimes.Guards(target)
+        && target.Watermark is { Column: var time } && !row[time].IsNull && row[time].Long > Times.Of(now.UtcDateTime);
 }

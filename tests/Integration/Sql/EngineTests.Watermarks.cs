@@ -38,6 +38,22 @@ public sealed partial class EngineTests
         Assert.Equal(["190"], await _sql.RunAsync("SELECT max(pulse) FROM pulses"));
     }
 
+    [Fact]
+    public async Task TheNewestDefaultsLimitAProducersTimeButNotAnInsertedOne()
+    {
+        await _sql.DisposeAsync();
+        _sql = new SqlClient(_broker.BootstrapServers, defaults: Base.Config.Compatibility.Newest);
+        await _sql.RunAsync($"""
+            {Vitals}; {PulsesByMinute} EMIT ON WINDOW CLOSE;
+            CREATE STREAM device (pulse int, taken timestamptz) WITH (topic = 'vitals');
+            INSERT INTO vitals VALUES (80, now()); INSERT INTO device VALUES (70, now() + INTERVAL '1 day'); FLUSH
+            """);
+        Assert.Empty(await _sql.RunAsync("TABLE pulses"));
+
+        await _sql.RunAsync(FutureReading);
+        Assert.Equal(["80"], await _sql.RunAsync("SELECT pulse FROM pulses"));
+    }
+
     [Theory]
     [InlineData("", FutureReading)]
     [InlineData("WITH (idle_timeout = 0)", "INSERT INTO vitals VALUES (80, now())")]

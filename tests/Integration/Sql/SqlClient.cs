@@ -21,7 +21,8 @@ internal sealed class SqlClient : IAsyncDisposable
     private SqlHost _host;
 
     public SqlClient(string bootstrap, StateLimits? limits = null, int? nodeId = null, string? registry = null,
-        Parallelism? parallelism = null, Millrace.Connect.Runtime.IConnectors? connectors = null)
+        Parallelism? parallelism = null, Millrace.Connect.Runtime.IConnectors? connectors = null,
+        Millrace.Base.Config.Compatibility? defaults = null)
     {
         var captures = connectors is null ? null : new SqlCaptures(connectors, () => Engine!);
         _connectors = connectors is null ? null : new SqlConnectors(connectors, connectors);
@@ -30,6 +31,7 @@ internal sealed class SqlClient : IAsyncDisposable
             Limits = limits ?? new(),
             Parallelism = parallelism ?? new(Threads: 1),
             NodeId = nodeId,
+            Compatibility = defaults ?? Millrace.Base.Config.Compatibility.Current,
             Captures = captures,
             Feed = captures is null ? null : captures.FeedAsync,
             Registry = new(
