@@ -43,7 +43,11 @@ internal sealed class PipelineTask : IConnectorTask
             IdleCheck = settings.IdleCheck,
         };
         _verdicts = new Verdicts(_run.Progress, config.Name, () => ConnectorConfig.Split(
-            host.Connectors.Properties(config.Name)?.GetValueOrDefault(Finding.AcceptedProperty) ?? ""));
+            host.Connectors.Properties(config.Name)?.GetValueOrDefault(Finding.AcceptedProperty) ?? ""))
+        {
+            WarnsOfExtraRows = !config.Compatibility.ExtraRowsAreAlwaysWrong
+                && settings is { VerifyEvery: null, Compare: null or CompareMode.Off },
+        };
         _steady = new SteadyComparison(host.Connectors, config, _run.Progress, _verdicts);
     }
 

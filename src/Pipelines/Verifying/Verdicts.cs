@@ -31,6 +31,9 @@ internal sealed class Verdicts(RunProgress progress, string pipeline, Func<IEnum
 {
     private readonly Lock _lock = new();
 
+    /// <summary>Whether rows that only the target has are just a warning, unless their table is suspected.</summary>
+    public bool WarnsOfExtraRows { get; init; }
+
     public bool IsReported(string code, string table) =>
         progress.Summary.Findings.Any(it => it.Name == code && it.Table == table);
 
@@ -51,7 +54,7 @@ internal sealed class Verdicts(RunProgress progress, string pipeline, Func<IEnum
             if (check.CopiedAtMs != verdict.CopiedAtMs || verdict.RewoundAtMs < progress.Summary.RewoundAtMs)
                 return;
             if (verdict.HasExtraRows == true)
-                Report(ExtraRowsOf(table), verdict.Counts, it => it with { ExtraAtMs = verdict.EndedAtMs });
+                Report(JudgeExtraRows(table, check), verdict.Counts, it => it with { ExtraAtMs = verdict.EndedAtMs });
             else if (verdict.HasExtraRows == false && verdict.BeganAtMs >= check.ExtraAtMs)
                 End(table, it => it.Name == TableCheck.ExtraRows);
             if (verdict.Differs == true)
@@ -96,6 +99,8 @@ internal sealed class Verdicts(RunProgress progress, string pipeline, Func<IEnum
     {
         var table = finding.Table ?? "";
         progress.Check([table], change);
+        if (finding.IsWrong)
+            End(table, it => it.Name == finding.Name && !it.IsWrong);
         if (IsReported(finding.Name, table))
             return;
         progress.Find(finding);
@@ -114,6 +119,13 @@ internal sealed class Verdicts(RunProgress progress, string pipeline, Func<IEnum
         if (ended.Exists(it => it.IsWrong))
             progress.Note("verification", $"a comparison no longer finds that difference in {table}");
     }
+
+    /// <summary>Only a wrong result can be accepted, and in a suspected table the rows are probably no user's.
+    /// </summary>
+    private Finding JudgeExtraRows(string table, TableCheck check) => ExtraRowsOf(table) with
+    {
+        IsWrong = !WarnsOfExtraRows || AcceptsExtraRows(table) || check.SuspectedAtMs > 0,
+    };
 
     private Finding DifferenceOf(string table) => Finding.Wrong(TableCheck.Differs, table,
         $"a comparison has found that {table} in the target differs from the source",

@@ -37,6 +37,21 @@ public sealed class VerdictsTests
     }
 
     [Fact]
+    public void ExtraRowsAreAWarningOnlyUntilTheirTableIsSuspected()
+    {
+        var verdicts = new Verdicts(_progress, "shop", () => []) { WarnsOfExtraRows = true };
+        verdicts.Take(new("a", 0, 1, 2) { Differs = false, HasExtraRows = true });
+        Assert.False(Assert.Single(_progress.Summary.Findings).IsWrong);
+        Assert.Equal(0, _progress.Summary.CheckOf("a").EqualAtMs);
+
+        _progress.Suspect(["a"]);
+        verdicts.Take(new("a", 0, long.MaxValue, long.MaxValue) { Differs = false, HasExtraRows = true });
+        verdicts.EndPass("a", long.MaxValue, notCompared: null);
+        verdicts.Take(new("a", 0, long.MaxValue, long.MaxValue) { Differs = false, HasExtraRows = true });
+        Assert.True(Assert.Single(_progress.Summary.Findings).IsWrong);
+    }
+
+    [Fact]
     public void ACopyEndsOnlyItsTablesFindingsAndVoidsEarlierComparisons()
     {
         _verdicts.Take(new("a", 0, 1, 2) { Differs = true, HasExtraRows = true });
