@@ -10,13 +10,15 @@ internal sealed class MongoCutover : ICutoverSession
 {
     private MongoServer? _source;
     private MongoConnection? _target;
+    private bool _leavesViews;
 
     public IReadOnlyList<ICutoverStep> Steps { get; private set; } = [];
 
     public static async Task<ICutoverSession> OpenAsync(
         ISink sink, MongoSettings settings, CutoverContext context, CancellationToken cancellation)
     {
-        var (session, capture) = (new MongoCutover(), context.Target.Capture);
+        var session = new MongoCutover { _leavesViews = !context.Defaults.CutoverRequiresEqualObjects };
+        var capture = context.Target.Capture;
         if (settings.Events != MongoEvents.Debezium || CaptureScope.Of(capture).Database is not { } database)
             return session;
         try
@@ -35,7 +37,8 @@ internal sealed class MongoCutover : ICutoverSession
         }
     }
 
-    public bool IsLeftToUser(ICutoverStep step, Difference difference) => difference.Kind == ListedCollection.View;
+    public bool IsLeftToUser(ICutoverStep step, Difference difference) =>
+        _leavesViews && difference.Kind == ListedCollection.View;
 
     public ValueTask DisposeAsync()
     {

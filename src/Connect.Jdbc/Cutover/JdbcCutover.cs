@@ -42,7 +42,14 @@ internal sealed class JdbcCutover(Database database, CutoverContext context) : I
         new RehearsalStep(database, context),
     ];
 
-    public bool IsLeftToUser(ICutoverStep step, Difference difference) => (step, difference.Kind) switch
+    public bool IsLeftToUser(ICutoverStep step, Difference difference) =>
+        (!context.Defaults.CutoverRequiresEqualObjects && IsOfProgram(step, difference))
+        || (!context.Defaults.CutoverRequiresLogins && step is PostgresLogins && PostgresLogins.IsOfAccess(difference));
+
+    public ValueTask DisposeAsync() => database.DisposeAsync();
+
+    /// <summary>Whether it is of a view, trigger or routine, or of comparisons of text and full-text indexes.</summary>
+    private static bool IsOfProgram(ICutoverStep step, Difference difference) => (step, difference.Kind) switch
     {
         (ObjectStep, Kinds.View or Kinds.MaterializedView or Kinds.Rule) => true,
         (ObjectStep, Kinds.Function or Kinds.Procedure or Kinds.Aggregate) => true,
@@ -51,8 +58,6 @@ internal sealed class JdbcCutover(Database database, CutoverContext context) : I
         (TranslationStep, Kinds.Constraint) => difference.IsOfFullTextIndex,
         _ => false,
     };
-
-    public ValueTask DisposeAsync() => database.DisposeAsync();
 
     private static SuspensionStep SuspensionOf(Database database, CutoverContext context) => new(database,
         context.Tables.Select(table => table.Table.Names).Select(new Writing.Tables(database, _ => { }).NameOf),

@@ -33,8 +33,10 @@ internal static class SchemaComparison
                 (own, other) => $"type {TypeOf(own)} differs. The source has {own}, and the target {other}");
             foreach (var difference in OfColumns(table, present).Concat(types))
                 result.AddProblem(difference);
-            result.Lines.AddRange(
-                table.Additions(present, _ => true).Select(step => $"warning: the target lacks {step.Sql}"));
+
+            // Only a cutover knows whether a replica identity is the application's or the capture's.
+            result.Lines.AddRange(table.Additions(present, part => part.Kind != PartDefinition.ReplicaIdentity)
+                .Select(step => $"warning: the target lacks {step.Sql}"));
         }
     }
 

@@ -12,7 +12,6 @@ internal sealed class CutoverPhase : IAsyncDisposable
     private ICopyView? _view;
     private ICutoverSession? _session;
     private IReadOnlyList<Difference>? _leftAtTurn;
-    private bool _leavesPrograms;
 
     public IReadOnlyList<ViewTable> Tables => _view?.Tables ?? [];
 
@@ -23,11 +22,7 @@ internal sealed class CutoverPhase : IAsyncDisposable
     public static async Task<CutoverPhase> OpenAsync(
         OpenPipeline pipeline, CutoverReport report, CancellationToken cancellation, bool isTurn = false)
     {
-        var phase = new CutoverPhase
-        {
-            _leftAtTurn = isTurn ? report.Left : null,
-            _leavesPrograms = !pipeline.Connectors.Plugins.Context.Compatibility.CutoverRequiresEqualObjects,
-        };
+        var phase = new CutoverPhase { _leftAtTurn = isTurn ? report.Left : null };
         try
         {
             await phase.ConnectAsync(pipeline, report, cancellation);
@@ -76,7 +71,7 @@ internal sealed class CutoverPhase : IAsyncDisposable
             var earlier = found.Select(KeyOf).ToHashSet();
             var own = await step.DifferencesAsync(cancellation);
             found.AddRange(own.Where(difference => !earlier.Contains(KeyOf(difference))).Select(
-                it => it with { IsTolerated = _leavesPrograms && _session?.IsLeftToUser(step, it) == true }));
+                it => it with { IsTolerated = _session?.IsLeftToUser(step, it) == true }));
         }
         return found;
 

@@ -1,3 +1,4 @@
+using Millrace.Base.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Targets;
@@ -20,8 +21,8 @@ internal interface ICutoverSession : IAsyncDisposable
     IReadOnlyList<ICutoverStep> Steps { get; }
 
     /// <summary>
-    /// Whether a step's difference is one that scripts of release 0.3.0 leave to their user: of a view, trigger or
-    /// routine, or of comparisons of text and full-text indexes. Rows, tables, row security and logins never are.
+    /// Whether a step's difference is only a warning under the defaults of an earlier release. Rows, tables, row
+    /// security and settings never are.
     /// </summary>
     bool IsLeftToUser(ICutoverStep step, Difference difference);
 }
@@ -32,6 +33,8 @@ internal interface ICutoverSession : IAsyncDisposable
 /// <param name="Tables">All tables of the view.</param>
 internal sealed record CutoverContext(TargetContext Target, ICopyView View, IReadOnlyList<DescribedTable> Tables)
 {
+    public Compatibility Defaults => Target.Config.Compatibility;
+
     /// <summary>Receives a line for the report, such as "sequences advanced: 3".</summary>
     public Action<string> Report { get; init; } = _ => { };
 

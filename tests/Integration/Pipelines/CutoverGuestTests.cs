@@ -80,13 +80,44 @@ public sealed class CutoverGuestTests(PipelineServers servers) : IClassFixture<P
             () => "a table gets no identity");
 
         string[] options = reverses ? ["--reverse"] : [];
-        Assert.Contains("only it needs that: public.own", await pipeline.CommandAsync(0, "cutover", options));
+        var report = await pipeline.CommandAsync(0, "cutover", options);
+        Assert.Contains("only it needs that: public.own", report);
+        Assert.DoesNotContain("the target lacks", report);
         await pipeline.CommandAsync(0, "cutover", options);
 
         Assert.Equal([expected], await pipeline.Target.LinesAsync(Identities));
         await pipeline.Target.RunAsync("UPDATE log SET n = 2");
         if (reverses)
             await (await servers.MillraceAsync()).RunAsync(0, "pipeline", "delete", $"{_name}-back");
+    }
+
+    [Fact]
+    public async Task TheNewestDefaultsKeepTheReplicaIdentityAndPrintItsRemoval()
+    {
+        const string Identity = "SELECT relreplident::text FROM pg_class WHERE relname = 'log'";
+        await using var pipeline = await NewAsync("CREATE TABLE log (n int); RESET ROLE; GRANT @loader TO @app");
+        await pipeline.ReplicateAsync("--no-topics", "--set-replica-identity", "--compatibility", "0.7");
+
+        var report = await pipeline.CommandAsync(0, "cutover");
+
+        Assert.Equal(["f"], await pipeline.Target.LinesAsync(Identity));
+        await pipeline.Target.RunAsync(report.Split("To remove it, run in the target: ")[1].Split('\n')[0]);
+        Assert.Equal(["d"], await pipeline.Target.LinesAsync(Identity));
+    }
+
+    [Fact]
+    public async Task TheDefaultsOfRelease05WarnOfALoginsRightsButNotOfOtherResults()
+    {
+        await using var pipeline = await NewAsync(
+            $"RESET ROLE; ALTER ROLE @app IN DATABASE {_name} SET TimeZone = 'Asia/Tokyo'");
+        await pipeline.ReplicateAsync("--no-topics", "--compatibility", "0.5");
+        await RunAsync(pipeline.Target, $"ALTER ROLE @app IN DATABASE {_name}_copy SET TimeZone = 'UTC'");
+
+        var accepted = (await pipeline.CommandAsync(1, "cutover")).Split("--accept ")[^1].Split('\'')[0];
+
+        Assert.Equal($"{_name}_app.TimeZone", accepted, ignoreCase: true);
+        Assert.Contains(
+            $"warning: ownership {_name}_app", await pipeline.CommandAsync(0, "cutover", "--accept", accepted));
     }
 
     [Fact]

@@ -22,7 +22,7 @@ internal static class Kinds
 
     public const string Grant = "grant", Owner = "owner", Role = "role", Membership = "membership", Comment = "comment";
 
-    public const string Rights = "rights", Collation = "collation";
+    public const string Rights = "rights", Ownership = "ownership", Login = "login", Collation = "collation";
 
     /// <summary>Stands for the triggers, events and routines that the source's login may not list.</summary>
     public const string Unseen = "privileges";

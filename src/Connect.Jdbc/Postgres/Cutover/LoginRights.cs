@@ -63,7 +63,7 @@ internal sealed class LoginRights(
                 denied.GroupBy(it => $"{string.Join(", ", it.Rights)} ON {it.Kind}", it => it.Quoted)
                     .Select(same => $"GRANT {same.Key} {string.Join(", ", same)} TO {Role}"));
         if (owned.Count > 0)
-            yield return Loss("ownership", $"in the target, this login cannot alter {NamesOf(owned)}. "
+            yield return Loss(Kinds.Ownership, $"in the target, this login cannot alter {NamesOf(owned)}. "
                 + "The fix needs an administrator", owned.Select(Transfer));
         if (lost.FindAll(it => it.Rights.Contains(AllRows)) is [_, ..] hidden)
             yield return Loss(Kinds.RowSecurity, $"only the target hides rows of {NamesOf(hidden)} from this login",

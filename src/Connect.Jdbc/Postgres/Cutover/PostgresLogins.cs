@@ -1,6 +1,7 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Ddl;
 using Millrace.Connect.Jdbc.Mapping;
+using Millrace.Connect.Jdbc.Objects.Model;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Migrations;
 using Millrace.Pipelines.Cutover;
@@ -12,6 +13,10 @@ namespace Millrace.Connect.Jdbc.Postgres.Cutover;
 internal sealed class PostgresLogins(Database database, CutoverContext context) : ICutoverStep
 {
     private SqlDialect Dialect => database.Dialect;
+
+    /// <summary>Whether the login would get errors. With the other differences it would get other results.</summary>
+    public static bool IsOfAccess(Difference difference) =>
+        difference.Kind is Kinds.Rights or Kinds.Ownership or Kinds.Login;
 
     public async Task<IReadOnlyList<Difference>> DifferencesAsync(CancellationToken cancellation)
     {
@@ -69,7 +74,7 @@ internal sealed class PostgresLogins(Database database, CutoverContext context) 
             if (!login.IsNamed || LacksAcceptedRole(login))
                 return [];
             var statement = $"{(role is null ? "CREATE" : "ALTER")} ROLE {Dialect.Quote(login.Name)} LOGIN";
-            return [new Difference("login", login.Name, Difference.Missing) { Statement = statement }];
+            return [new Difference(Kinds.Login, login.Name, Difference.Missing) { Statement = statement }];
         }
 
         async Task<List<T>> InSourceAsync<T>(string sql, Converter<string?[], T> parse) =>

@@ -10,8 +10,9 @@ using Millrace.Schemas.Tables;
 namespace Millrace.Connect.Jdbc.Postgres.Cutover;
 
 /// <summary>
-/// Gives the target's tables the replica identities that the capture has replaced with FULL in the source. A table that
-/// the target publishes, as for a reverse pipeline, keeps FULL, without which its updates and deletes could fail.
+/// Gives the target's tables the replica identities that the capture has replaced with FULL in the source, or prints
+/// those statements. A table that the target publishes, as for a reverse pipeline, always keeps FULL, without which its
+/// updates and deletes could fail.
 /// </summary>
 internal sealed class ReplicaIdentityStep(Database database, CutoverContext context) : ICutoverStep
 {
@@ -41,19 +42,29 @@ internal sealed class ReplicaIdentityStep(Database database, CutoverContext cont
             return;
         var full = await database.QueryAsync(FullTablesSql(former.Keys), cancellation);
         var byPublished = full.ToLookup(row => row[1] == "true", row => row[0]!);
-        var editor = new SchemaEditor(database, context.Target);
-        foreach (var table in byPublished[false])
-        {
-            var step = new MigrationStep($"ALTER TABLE {table} REPLICA IDENTITY {former[table]}") { IsOptional = true };
-            await editor.CompleteAsync(table, [step], cancellation);
-        }
-        if (byPublished.Contains(false))
-            context.Report("note: these tables lose the pipeline's REPLICA IDENTITY FULL. PostgreSQL does not show "
-                + "whether the application has set FULL too. If it has, set FULL again in the target: "
-                + NameList.Of(byPublished[false]));
+        var statements = byPublished[false]
+            .ToDictionary(table => table, table => $"ALTER TABLE {table} REPLICA IDENTITY {former[table]}");
+        if (context.Defaults.CutoverRestoresIdentities)
+            await RunAsync(statements, cancellation);
+        else if (statements.Count > 0)
+            context.Report("note: tables keep the pipeline's REPLICA IDENTITY FULL, which a later capture of the "
+                + "target needs, and which makes its WAL larger. To remove it, run in the target: "
+                + string.Join("; ", statements.Values));
         if (byPublished.Contains(true))
             context.Report("note: these tables keep REPLICA IDENTITY FULL, because the target publishes them: "
                 + NameList.Of(byPublished[true]));
+    }
+
+    /// <param name="statements">By the quoted names of their tables.</param>
+    private async Task RunAsync(Dictionary<string, string> statements, CancellationToken cancellation)
+    {
+        var editor = new SchemaEditor(database, context.Target);
+        foreach (var (table, sql) in statements)
+            await editor.CompleteAsync(table, [new MigrationStep(sql) { IsOptional = true }], cancellation);
+        if (statements.Count > 0)
+            context.Report("note: these tables lose the pipeline's REPLICA IDENTITY FULL. PostgreSQL does not show "
+                + "whether the application has set FULL too. If it has, set FULL again in the target: "
+                + NameList.Of(statements.Keys));
     }
 
     /// <summary>The application's identities, by the quoted names of the target's tables and partitions.</summary>
