@@ -84,8 +84,8 @@ internal static class MySqlProperties
         "schema.history.internal.store.only.captured.tables.ddl", false,
         "Keep the definitions of captured tables only");
     public static readonly StringSetting SnapshotLockingMode = new(Own, "snapshot.locking.mode", "minimal",
-        "Unless it is set, no table is flushed. none never locks; the others may run FLUSH TABLES WITH READ LOCK "
-        + "while the snapshot's readers start",
+        "Unless it is set, tables are flushed only as the last resort. none never locks; the others may run FLUSH "
+        + "TABLES WITH READ LOCK while the snapshot's readers start",
         Among("minimal", "minimal_percona", "minimal_percona_no_table_locks", "minimal_at_least_once", "extended",
             "none"));
     public static readonly IntSetting SnapshotLockTimeoutMs = new(Own, "snapshot.lock.timeout.ms", 10_000,

@@ -9,8 +9,8 @@ namespace Millrace.Connect.MySql.Snapshots;
 
 /// <summary>
 /// Stops commits while a snapshot's readers start. Unless the user has set a mode:
-/// 1. No table is flushed. Even a FLUSH that times out blocks the readers of each table in the server until that
-///    table's running queries have ended.
+/// 1. Tables are flushed only as the last resort, and not while a slow statement runs. Even a FLUSH that times out
+///    blocks the readers of each table in the server until that table's running queries have ended.
 /// 2. No session waits for one table while it holds another. That can be a deadlock, which the server ends by failing
 ///    the application's transaction. So each table has its own session, and only one of them waits at a time.
 /// 3. An attempt gives up all locks after two seconds at the latest.
@@ -20,12 +20,23 @@ internal sealed class SnapshotLock(Server server)
     private const int LockTimeout = 1205;
     private const int MaxSessions = 256;
     private const int IdleSeconds = 5, IdleSecondsOfMode = 30;
+    private const string LockServer = "FLUSH TABLES WITH READ LOCK";
     private const string ModeRemedy = "set snapshot.locking.mode=minimal, which locks the whole server, or allow the "
         + "source's user a connection for each captured table";
     private const string BudgetRemedy =
         "raise --max-source-connections, or lower --jobs: each locked table needs a connection";
     private const string BlockedRemedy =
         "end the transactions that keep writing to the captured tables, which block LOCK TABLES";
+
+    /// <summary>
+    /// The whole seconds of the oldest running statement; NULL if the performance schema times none, not even this one.
+    /// It needs SELECT, but not PROCESS. A procedure or an event holds no table between its own statements.
+    /// </summary>
+    private const string StatementAge = """
+        SELECT MAX(TIMER_WAIT) DIV 1000000000000 FROM performance_schema.events_statements_current
+        WHERE END_EVENT_ID IS NULL AND EVENT_NAME NOT LIKE 'statement/com/Binlog Dump%'
+          AND EVENT_NAME NOT IN ('statement/sql/call_procedure', 'statement/scheduler/event')
+        """;
 
     /// <summary>No further table is locked after this time.</summary>
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(1);
@@ -107,12 +118,50 @@ internal sealed class SnapshotLock(Server server)
         }
     }
 
+    /// <summary>
+    /// Locks the whole server, for a start that has failed without a lock. That needs RELOAD instead of LOCK TABLES,
+    /// and writers cannot overtake it. Returns null if it is not allowed, safe or free.
+    /// </summary>
+    public async Task<LockSessions?> TakeAsLastResortAsync(CancellationToken cancellation)
+    {
+        if (HasChosenMode)
+            return null;
+        var sessions = new LockSessions(server);
+        var isLocked = false;
+        try
+        {
+            isLocked = await sessions.TryOpenAsync(1, IdleSeconds, cancellation)
+                && await MayFlushAsync(sessions[0], cancellation)
+                && await TryAsync(sessions[0], LockServer, cancellation) == Outcome.Locked;
+            return isLocked ? sessions : null;
+        }
+        finally
+        {
+            if (!isLocked)
+                await sessions.DisposeAsync();
+        }
+    }
+
+    private async Task<bool> MayFlushAsync(ServerConnection session, CancellationToken cancellation)
+    {
+        try
+        {
+            if (await session.QueryAsync(StatementAge, cancellation) is [[{ } seconds]])
+                return Server.Number(seconds) == 0;
+        }
+        catch (MySqlServerException e) when (IsRefusal(e))
+        {
+            // The user may read only some databases.
+        }
+        return !server.Context.Config.Compatibility.FlushNeedsVisibleStatements;
+    }
+
     private static async Task<Outcome> LockAtOnceAsync(
         LockSessions sessions, List<TableName> tables, CancellationToken cancellation)
     {
         if (!await sessions.TryOpenAsync(1, IdleSecondsOfMode, cancellation))
             return Outcome.OverBudget;
-        var outcome = await TryAsync(sessions[0], "FLUSH TABLES WITH READ LOCK", cancellation);
+        var outcome = await TryAsync(sessions[0], LockServer, cancellation);
         return outcome != Outcome.Refused ? outcome : await TryAsync(sessions[0], LockOf(tables), cancellation);
     }
 
@@ -154,11 +203,14 @@ internal sealed class SnapshotLock(Server server)
         {
             return Outcome.Blocked;
         }
-        catch (MySqlServerException e) when (e.Code is 1044 or 1045 or 1142 or 1227)
+        catch (MySqlServerException e) when (IsRefusal(e))
         {
-            return Outcome.Refused; // The user lacks the privilege.
+            return Outcome.Refused;
         }
     }
+
+    /// <summary>Whether the user lacks a privilege.</summary>
+    private static bool IsRefusal(MySqlServerException error) => error.Code is 1044 or 1045 or 1142 or 1227;
 
     private LockSessions? Without(string remedy)
     {

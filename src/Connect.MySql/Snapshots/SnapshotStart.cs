@@ -44,6 +44,26 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
     private async Task<StartedReaders> StartUnderWritesAsync(
         IReadOnlyList<ReadSession> sessions, CancellationToken cancellation)
     {
+        try
+        {
+            return await StartWithTableLocksAsync(sessions, cancellation);
+        }
+        catch (LockNeededException)
+        {
+            await using var locks = await _lock.TakeAsLastResortAsync(cancellation);
+            if (locks is null)
+                throw;
+            var position = await StartOnMySqlAsync(sessions, isLocked: true, cancellation);
+            await locks.UnlockAsync(cancellation);
+            server.Context.Log("the snapshot has begun under a short FLUSH TABLES WITH READ LOCK, because the server "
+                + "had no moment without commits and its tables could not be locked");
+            return new StartedReaders(position, sessions);
+        }
+    }
+
+    private async Task<StartedReaders> StartWithTableLocksAsync(
+        IReadOnlyList<ReadSession> sessions, CancellationToken cancellation)
+    {
         var tables = await TablesToLockAsync(cancellation);
         await using var locks = await _lock.TakeAsync(tables, cancellation);
         var isLocked = locks is not null && tables.Count == captured.Count;
@@ -110,8 +130,8 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
         for (var attempt = 1; !isLocked && !await Visibility.WaitAsync(server, position, cancellation); attempt++)
         {
             if (attempt == 100)
-                throw new TimeoutException("MySQL has neither GTIDs nor a moment without commits, so a snapshot needs "
-                    + $"a lock: {_lock.Remedy}");
+                throw new LockNeededException("MySQL has neither GTIDs nor a moment without commits, so a snapshot "
+                    + $"needs a lock: {_lock.Remedy}");
         }
         await Task.WhenAll(sessions.Select(session => session.StartSnapshotAsync(cancellation)));
         return position;
@@ -128,7 +148,7 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
         if (changed.Count == 0)
             return position;
         if (!_lock.HasChosenMode && await KeylessAsync(changed, cancellation) is [_, ..] keyless)
-            throw new TimeoutException("MySQL has no moment without commits, so these tables without a key need a "
+            throw new LockNeededException("MySQL has no moment without commits, so these tables without a key need a "
                 + $"lock to get no row twice: {NameList.Of(keyless.ConvertAll(it => $"{it}"))}. Fix: {_lock.Remedy}");
         OverlapEnd = end;
         var overlap = new Finding("snapshot_overlap", "the snapshot began without a lock, so the changes from "
@@ -162,4 +182,8 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
             "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.COLUMNS WHERE COLUMN_KEY = 'PRI'", cancellation);
         return [.. tables.Except(keyed.Select(row => new TableName(row[0]!, row[1]!)))];
     }
+
+    /// <summary>A later attempt may find a moment without commits, so the connector retries as after a timeout.
+    /// </summary>
+    private sealed class LockNeededException(string message) : TimeoutException(message);
 }

@@ -231,7 +231,7 @@ public abstract partial class BinlogContract
         var insert = source.SqlAsync("INSERT t VALUES (1)");
         await Poll.Until(async () => await EndAsync() != before, () => "the insert is not in the binlog");
 
-        Assert.Contains("grant LOCK TABLES", (await Assert.ThrowsAsync<TimeoutException>(PositionAsync)).Message);
+        Assert.Contains("grant LOCK TABLES", (await Assert.ThrowsAnyAsync<TimeoutException>(PositionAsync)).Message);
         rig.Set("snapshot.locking.mode=none");
         Assert.Equal(before, await PositionAsync());
         await source.SqlAsync("SET GLOBAL rpl_semi_sync_source_enabled = 0");
@@ -272,6 +272,36 @@ public abstract partial class BinlogContract
         Assert.NotEqual(locks, await LocksAsync());
 
         async Task<string?> LocksAsync() => (await source.SqlAsync("SHOW GLOBAL STATUS LIKE 'Com_lock_tables'"))[0][1];
+    }
+
+    /// <summary>A session that owns an anonymous transaction looks like a commit that never ends.</summary>
+    [Fact]
+    public async Task WithoutLockTablesTheServerIsFlushedUnlessASlowStatementRuns()
+    {
+        const string Slow = "FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT GET_LOCK%'";
+        Assert.SkipWhen(HasGtids, "GTIDs show which commits are visible");
+        _servers.Require();
+        await using var server =
+            await PrivateMySql.StartAsync(_product, "--log-bin=binlog", "--server-id=1", "--performance-schema=ON");
+        await using var source = await MySqlTestSource.CreateAsync(server);
+        await using var rig = Connector(source, await source.PlainUserAsync());
+        await using var owner = await source.SessionAsync(Simple, "INSERT t VALUES (1, 'v')",
+            $"DO GET_LOCK('{source.Database}', 0)", "SET gtid_next = 'ANONYMOUS'");
+        var report = source.SqlAsync($"SELECT GET_LOCK('{source.Database}', 600) FROM t");
+        await Poll.Until(async () => await source.SqlAsync($"SELECT 1 {Slow}") is not [], () => "no slow statement");
+        await using var database = await OpenAsync(source, rig);
+        var flushes = await FlushesAsync();
+
+        await Assert.ThrowsAnyAsync<TimeoutException>(() => database.OpenViewAsync(1, null, Cancellation));
+        Assert.Equal(flushes, await FlushesAsync());
+        await owner.QueryAsync("DO RELEASE_ALL_LOCKS()", Cancellation);
+        await report;
+
+        await using var view = await database.OpenViewAsync(1, null, Cancellation);
+        Assert.Equal(string.Join(':', (await source.EndAsync())[..2]), $"{view.Position}");
+        Assert.NotEqual(flushes, await FlushesAsync());
+
+        async Task<string?> FlushesAsync() => (await source.SqlAsync("SHOW GLOBAL STATUS LIKE 'Com_flush'"))[0][1];
     }
 
     /// <summary>The server ends a deadlock between LOCK TABLES and a transaction by failing the transaction.</summary>
