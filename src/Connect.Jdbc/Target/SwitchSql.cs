@@ -14,6 +14,9 @@ internal sealed class SwitchSql(SqlDialect dialect, StagedTable staged)
     private string SameKey => string.Join(
         " AND ", staged.Key.Select(column => dialect.SameKey(column, In(Table, column), In(Staged, column))));
 
+    /// <summary>What follows FROM for the table's rows whose keys the stage has.</summary>
+    public string SharedRows => $"{RowsOf(Table)} WHERE EXISTS (SELECT 1 FROM {Staged} WHERE {SameKey})";
+
     /// <summary>The condition that a row of one of the two tables has no row of its key in the other.</summary>
     public string IsOnlyIn(string table) => $"NOT EXISTS (SELECT 1 FROM {RowsOf(OtherThan(table))} WHERE {SameKey})";
 

@@ -96,6 +96,7 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
         var count = await CountAsync(sql.Staged, cancellation);
         if (count == 0)
             return 0;
+        await Extra.ReleaseReplacedAsync(name, sql.SharedRows, cancellation);
         if (staged.Original.Reactions.Any(reaction => reaction.IsForeignKey))
         {
             // This session cannot turn the foreign keys off, so a delete would be refused or would cascade.

@@ -211,7 +211,7 @@ internal sealed partial class Preflight(Server server)
                 + "whose row events cannot be read",
                 $"SET GLOBAL mysql56_temporal_format = ON; ALTER TABLE {name.Quoted()} FORCE;")
             {
-                Severity = server.Context.Config[SnapshotProperties.GapPolicy] == "resync" ? Severity.Hint
+                Severity = SnapshotProperties.ResyncsGaps(server.Context.Config) ? Severity.Hint
                     : Severity.Error,
             });
         if (Engine().Match(sql) is { Success: true, Groups: [_, { Value: not ("InnoDB" or "ROCKSDB") } engine] })

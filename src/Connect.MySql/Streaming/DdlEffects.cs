@@ -47,7 +47,7 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
     {
         TableCreations.RequireMasks(schemas.Server, [stored], [present]);
         var name = present.Name.ToString();
-        var resyncs = _context.Config[SnapshotProperties.GapPolicy] == "resync"
+        var resyncs = SnapshotProperties.ResyncsGaps(_context.Config)
             || JournalProperties.HasJournal(_context.Config.All);
         var fault = new TopicFault("definition_changed", $"the definition of {name} differs from the one that the "
             + "binlog gave, as after DDL with sql_log_bin=0. The server's is used from now on, and earlier events may "

@@ -209,7 +209,7 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
     private void Missed(Finding finding, List<TableName> affected, string? remedy = null)
     {
         var context = server.Context;
-        var stops = context.Config[SnapshotProperties.GapPolicy] != "resync";
+        var stops = !SnapshotProperties.ResyncsGaps(context.Config);
 
         // A pipeline's request to repair passes a gap only at a start.
         if (stops && remedy is null && JournalProperties.HasJournal(context.Config.All))

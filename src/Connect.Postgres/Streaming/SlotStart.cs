@@ -60,7 +60,7 @@ internal sealed class SlotStart(
     public static Finding Missing(ConnectorConfig config, Gap gap)
     {
         var action = gap.IsWarning(config[SnapshotProperties.GapPolicy]) ? "the stream continues"
-            : config[SnapshotProperties.GapPolicy] == "resync"
+            : SnapshotProperties.ResyncsGaps(config)
             || config[PostgresProperties.SnapshotMode] == "when_needed"
                 ? "the affected tables are re-read at startup" : null;
         return action is null ? new Finding(gap.Name, gap.Missing, JournalStart.GapFixOf(config) ?? FixFor([gap]))
@@ -179,7 +179,7 @@ internal sealed class SlotStart(
         foreach (var gap in gaps)
             progress.Found(gap.Name);
         var missing = string.Join("; ", gaps);
-        var isResync = config[SnapshotProperties.GapPolicy] == "resync"
+        var isResync = SnapshotProperties.ResyncsGaps(config)
             || (!gaps.Exists(gap => gap.IsRewind) && await IsRestored(stored));
         if (!isResync && _mode != "when_needed")
             throw new ConnectorException(missing, FixFor(gaps));

@@ -6,6 +6,8 @@ namespace Millrace.Connect.Config;
 /// <summary>The properties of snapshots, signals and notifications.</summary>
 internal static class SnapshotProperties
 {
+    public const string CautiousResync = "resync-unless-restarted";
+
     public const string ByConfiguration = "configuration_based";
 
     public static readonly SettingList All = new();
@@ -18,8 +20,10 @@ internal static class SnapshotProperties
         "Without effect: rows are streamed", AtLeast(0))
     { HasNoEffect = true };
     public static readonly StringSetting GapPolicy = new(All, "gap.policy", "fail",
-        "When changes are missing: fail, take a new snapshot (resync), or fail only if loss is certain (warn)",
-        Among("fail", "resync", "warn"));
+        "When changes are missing: fail, take a new snapshot (resync), or fail only if loss is certain (warn). "
+        + $"With {CautiousResync}, a pipeline's capture resyncs unless its source may have been restored, and a plain "
+        + "connector fails",
+        Among("fail", "resync", "warn", CautiousResync));
     public static readonly BoolSetting SnapshotData = new(All, "snapshot.mode.configuration.based.snapshot.data", false,
         "configuration_based: take a snapshot at every start");
     public static readonly BoolSetting SnapshotSchema = new(All, "snapshot.mode.configuration.based.snapshot.schema",
@@ -93,4 +97,8 @@ internal static class SnapshotProperties
 
         bool Is(BoolSetting setting) => values[setting] == "true";
     }
+
+    /// <summary>Whether <see cref="GapPolicy"/> has the tables read again when changes are missing.</summary>
+    public static bool ResyncsGaps(ConnectorConfig config) => config[GapPolicy] == "resync"
+        || (config[GapPolicy] == CautiousResync && JournalProperties.HasJournal(config.All));
 }

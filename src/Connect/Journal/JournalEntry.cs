@@ -100,6 +100,9 @@ internal enum CopyCause
 
     /// <summary>The capture masks or excludes other columns.</summary>
     ChangedColumns = 2,
+
+    /// <summary>The source has lost the position, and cannot show that it was not restored.</summary>
+    PossibleRestore = 3,
 }
 
 /// <summary>Says that the capture no longer selects these tables. Their copies stay as they are.</summary>

@@ -247,6 +247,7 @@ internal sealed record CopyPlan(TargetState Start)
                 KeepsUsersRows = it.KeepsUsersRows || it.PassedFrom is not null,
                 PassedFrom = null,
                 AsksBeforeDeleting = false,
+                MayBeOnlyCopy = false,
                 Watermark = null,
                 Former = null,
                 DroppedPartition = null,

@@ -83,6 +83,13 @@ internal sealed record TableProgress(TablePhase Phase)
     /// </summary>
     public bool HasConsent { get; init; }
 
+    /// <summary>
+    /// Whether the target may have changes that a restore has taken from the source. Its copy then also saves the rows
+    /// that it replaces, unless a user has requested that copy.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool MayBeOnlyCopy { get; init; }
+
     /// <summary>The partitions whose rows its copy would remove, unless a user has requested that copy.</summary>
     public string? DroppedPartition { get; init; }
 

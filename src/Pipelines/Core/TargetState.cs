@@ -140,6 +140,8 @@ internal sealed record TargetState
     public TargetState Order(CopyEntry copy)
     {
         var state = Order(copy.Tables, copy.Reason);
+        if (copy.Cause == CopyCause.PossibleRestore)
+            state = state.Change(Selected, table => table with { MayBeOnlyCopy = table.WasComplete });
         if (copy is not { Bounds: { } bounds, Tables: { } tables })
             return state;
         foreach (var name in tables.Where(name => Follows(name) || BoundsOf(name) is not null))
@@ -189,6 +191,7 @@ internal sealed record TargetState
             Reason = reason,
             IsRequested = !request.IsOfRestore,
             AsksBeforeDeleting = table.AsksBeforeDeleting && !request.IsResync,
+            MayBeOnlyCopy = table.MayBeOnlyCopy && !(isOwn && request.IsResync),
             IsOwned = table.IsOwned || MayReplace(table),
             HasNewName = table.HasNewName && !MayReplace(table),
             DroppedPartition = isOwn ? null : table.DroppedPartition,

@@ -32,6 +32,10 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
     public static ImmutableDictionary<string, TableRule> RulesOf(IReadOnlyDictionary<string, string> sink) =>
         sink.TryGetValue(Property, out var json) ? Parse(json).Rules : [];
 
+    /// <summary>Whether the user has given --allow-drops=false, for which a relational sink has no property.</summary>
+    public static bool RefusesDrops(IReadOnlyDictionary<string, string> sink) =>
+        sink.TryGetValue(Property, out var json) && Parse(json).AllowDrops == false;
+
     public static CastRules CastsOf(IReadOnlyDictionary<string, string> sink) =>
         new(sink.TryGetValue(Property, out var json) ? Parse(json).Cast : []);
 

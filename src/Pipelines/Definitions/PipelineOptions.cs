@@ -199,8 +199,10 @@ public abstract record PipelineOptions
         CaptureProperty = "journal.copy.snapshot.max.age.ms")]
     public long? MaxSnapshotAgeMs { get; init; }
 
-    [Option(11, "When the source's log lacks changes: stop, which is the default, or copy the tables again.",
-        Choices = $"{Stop}|{Resync}", Label = "Copy again when the source has lost its log", InSql = true,
+    [Option(11, "When the source's log lacks changes: stop, which is the default, copy the tables again, or copy "
+        + "them unless PostgreSQL has restarted, and so may have been restored.",
+        Choices = $"{Stop}|{Resync}|{SnapshotProperties.CautiousResync}",
+        Label = "When the source has lost its log", Example = "stop or resync", InSql = true,
         CaptureProperty = "gap.policy")]
     public string? OnGap { get; init; }
 

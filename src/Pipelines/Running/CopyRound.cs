@@ -321,6 +321,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
             MayHaveLostRows = table => state.Tables[table] is { KeepsUsersRows: false, IsRequested: false },
             HasConsent = table => state.Tables[table].HasConsent,
             AsksBeforeDeleting = table => state.Tables[table].AsksBeforeDeleting,
+            MayBeOnlyCopy = table => state.Tables[table].MayBeOnlyCopy,
             DroppedPartitionOf = table => state.Tables[table].DroppedPartition,
             BoundsOf = table => bounded.Contains(table) ? state.BoundsOf(table) : null,
             AddedColumnsOf = table => state.Tables[table].AddedColumns ?? [],

@@ -55,6 +55,9 @@ internal sealed class KeptTables
         var endangered = plan.NamesWhere(it => it.AsksBeforeDeleting).Except(WithUsersRows).Except(Archives);
         if (parts.Target.OverwritesKeptTables && endangered.FirstOrDefault() is { } replaced)
             throw ExtraRowLog.AskAfterInterruption(cursor.Policy.Pipeline, replaced, "the rows");
+        if (parts.Target.OverwritesKeptTables && rule.Defaults.StopsAtPossibleRestore
+            && plan.NamesWhere(it => it.MayBeOnlyCopy).FirstOrDefault() is { } unsaved)
+            throw ExtraRowLog.AskAfterRestart(cursor.Policy.Pipeline, unsaved, "This target cannot save them");
 
         // Without a key, an outdated row looks like the user's. So does one that a migration takes out of a filter.
         bool TellsUsersRows(DescribedTable table)

@@ -74,8 +74,8 @@ internal sealed record DeletionRule
         Policies = DropPolicies.Of(sink.Given),
         PredatesDrops = new PipelineSettings(sink.Given).PredatesDrops,
         SkipsDeletes = SkippedRemovals.AreIn(sink.Given, capture.Given),
-        HealsGaps = capture.Given.GetValueOrDefault(SnapshotProperties.GapPolicy.Name)?.Trim()
-            .Equals("resync", StringComparison.OrdinalIgnoreCase) == true,
+        HealsGaps = capture.Given.GetValueOrDefault(SnapshotProperties.GapPolicy.Name)?.Trim().ToLowerInvariant()
+            is "resync" or SnapshotProperties.CautiousResync,
         Defaults = sink.Compatibility,
     };
 

@@ -45,6 +45,17 @@ internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
             Remedy = "save what you need of them. To delete them, run " + Remedy.Resync(pipeline, fullName),
         };
 
+    /// <summary>The stop before a copy overwrites unsaved rows with those of a source that may have been restored.
+    /// </summary>
+    /// <param name="obstacle">A sentence that says why they are not saved.</param>
+    public static TableRefusedException AskAfterRestart(string pipeline, string fullName, string obstacle) =>
+        new(fullName, "the source has lost the pipeline's position and has restarted since, so it may have been "
+            + $"restored, and rows of {fullName} may have changes that only the target has. {obstacle}")
+        {
+            Remedy = "if the source was restored, first save what you need from the target; run "
+                + Remedy.Resync(pipeline),
+        };
+
     /// <summary>Call it before the rows are deleted. A topic that refuses them for good is only reported.</summary>
     /// <param name="rows">JSON objects.</param>
     public async Task SaveAsync(IEnumerable<byte[]> rows, CancellationToken cancellation)
@@ -63,7 +74,7 @@ internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
         {
             await removed.KeepAsync(fitting, cancellation);
             context.Log.Info($"saved {fitting.Count.As("rows")} rows of {table.FullName.As("table")} in topic "
-                + $"{Topic.As("kept_in")}, before a copy deletes them");
+                + $"{Topic.As("kept_in")}, before a copy deletes or replaces them");
             Saved += fitting.Count;
             FreeBytes -= fitting.Sum(row => row.LongLength);
         }
@@ -82,6 +93,29 @@ internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
         var finding = order.KeepsExtraRows(table.FullName) ? Kept(order, count) : Deleted(count);
         context.Noted(finding.Problem);
         context.Found(finding with { Severity = Severity.Hint, Table = table.FullName });
+    }
+
+    /// <summary>Call it after the copy's commit, for the rows of a table that <see cref="CopyOrder.MayBeOnlyCopy"/>.
+    /// </summary>
+    public void ReportReplaced(long count)
+    {
+        if (count == 0)
+            return;
+        var finding = new Finding("rows_replaced", $"the copy of {table.FullName} has replaced {Rows(count)} with "
+            + $"those of a source that may have been restored. {SavedOf(count)}",
+            $"none is needed. If the source was restored, read them from the topic within {RetentionDays} days");
+        context.Noted(finding.Problem);
+        context.Found(finding with { Severity = Severity.Hint, Table = table.FullName });
+    }
+
+    /// <summary>Stops the copy of a table that <see cref="CopyOrder.MayBeOnlyCopy"/> unless so many rows are saved.
+    /// </summary>
+    /// <exception cref="TableRefusedException">Overwriting them needs the user's consent.</exception>
+    public void RequireSaved(long count)
+    {
+        if (Saved < count && context.Deletions.Defaults.StopsAtPossibleRestore)
+            throw AskAfterRestart(
+                Pipeline, table.FullName, $"Its copy would delete or replace {Rows(count)}. {SavedOf(count)}");
     }
 
     /// <summary>The stop before a copy deletes the rows of dropped partitions.</summary>

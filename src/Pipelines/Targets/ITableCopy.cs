@@ -172,6 +172,9 @@ internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> T
     /// <inheritdoc cref="TableProgress.AsksBeforeDeleting"/>
     public Func<string, bool> AsksBeforeDeleting { get; init; } = _ => false;
 
+    /// <inheritdoc cref="TableProgress.MayBeOnlyCopy"/>
+    public Func<string, bool> MayBeOnlyCopy { get; init; } = _ => false;
+
     /// <summary>Names the partitions that a copied table has lost, unless a user has requested its copy.</summary>
     public Func<string, string?> DroppedPartitionOf { get; init; } = _ => null;
 

@@ -133,8 +133,8 @@ internal sealed class PipelineFields(ManifestScope scope)
             MaxSnapshotAgeMs = long.TryParse(Given(JournalProperties.MaxSnapshotAgeMs.Name), out var age) ? age : 0,
             MaxSourceConnections =
                 int.TryParse(Given(JournalProperties.MaxSourceConnections.Name), out var count) ? count : 0,
-            OnGap = Given(SnapshotProperties.GapPolicy.Name) is PipelineOptions.Resync ? PipelineOptions.Resync
-                : PipelineOptions.Stop,
+            OnGap = Given(SnapshotProperties.GapPolicy.Name) is var policy
+                and (PipelineOptions.Resync or SnapshotProperties.CautiousResync) ? policy : PipelineOptions.Stop,
         };
 
         string? Given(string property) => capture.GetValueOrDefault(property);

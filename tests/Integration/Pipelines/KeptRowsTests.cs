@@ -81,6 +81,32 @@ public sealed partial class KeptRowsTests(PipelineServers servers, BinlogServers
         await UntilAsync(pipeline, Ids, "21", "24");
     }
 
+    /// <summary>A row above 1 MB cannot be saved.</summary>
+    [Theory]
+    [InlineData("--allow-drops=false")]
+    [InlineData("--on-drop-partition=stop")]
+    [InlineData("--on-drop-partition=default")]
+    public async Task TheNewestDefaultsFollowADroppedPartitionOnlyIfItsRowsAreSaved(string option)
+    {
+        await using var pipeline = await NewAsync("""
+            CREATE TABLE orders (id int PRIMARY KEY, note text) PARTITION BY LIST (id);
+            CREATE TABLE small PARTITION OF orders FOR VALUES IN (1);
+            CREATE TABLE large PARTITION OF orders FOR VALUES IN (2); CREATE TABLE rest PARTITION OF orders DEFAULT;
+            INSERT INTO orders VALUES (1, 'of last year'), (2, repeat('x', 1100000)), (3, '')
+            """, to: "mariadb");
+        await pipeline.ReplicateAsync("--no-topics", option, "--compatibility", "0.7");
+
+        await pipeline.Source.RunAsync("DROP TABLE small");
+        if (!option.EndsWith("default", StringComparison.Ordinal))
+            await RunFixAsync(await pipeline.UntilFailedAsync("would delete 1 row"));
+        await UntilAsync(pipeline, Ids, "2", "3");
+        Assert.Contains("of last year", await KafkaAsync("consume", $"{_name}-millrace-removed", "--exit"));
+
+        await pipeline.Source.RunAsync("DROP TABLE large");
+        await pipeline.UntilFailedAsync("public.large of public.orders, which would delete 1 row");
+        Assert.Equal(["2", "3"], await pipeline.Target.LinesAsync(Ids));
+    }
+
     [Fact]
     public async Task AGapsPolicyIsConsentToDeleteUnsavedRows()
     {

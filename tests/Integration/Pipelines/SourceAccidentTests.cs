@@ -16,6 +16,7 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
 {
     private const string Rows = "SELECT * FROM accounts";
     private const string Slots = "SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical'";
+    private const string DropSlots = $"SELECT pg_drop_replication_slot(slot_name) FROM ({Slots}) slots";
     private const string EndSessions = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'app'";
 
     private readonly string _name = "s" + Guid.NewGuid().ToString("N")[..8];
@@ -283,6 +284,55 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
     }
 
     [Fact]
+    public async Task TheNewestDefaultsSaveWhatARestoreMayHaveLostAndContinue()
+    {
+        await CreateAsync();
+        await FollowAsync("--on-gap", "resync", "--compatibility", "0.7");
+
+        await LoseSlotAndRestartAsync(
+            "UPDATE accounts SET email = 'other' WHERE id = 71; DELETE FROM accounts WHERE id = 72");
+
+        await _pipeline.UntilEqualAsync(withDdl: false);
+        await _pipeline.UntilStatusAsync("public.accounts has replaced 1 row");
+        var saved = await (await servers.MillraceAsync()).RunAsync(0, "consume", $"{_name}-millrace-removed", "--exit");
+        Assert.Equal(["e71", "e72"], Regex.Matches(saved, @"(?<="")e\d+").Select(it => it.Value).Order());
+    }
+
+    /// <summary>A row above 1 MB cannot be saved.</summary>
+    [Theory]
+    [InlineData("resync", "UPDATE accounts SET note = '' WHERE id = 1", "would delete or replace 1 row")]
+    [InlineData("resync", "DELETE FROM accounts WHERE id = 1", "would delete or replace 1 row")]
+    [InlineData("resync-unless-restarted", "DELETE FROM accounts WHERE id = 2", "has restarted since that position")]
+    public async Task TheNewestDefaultsStopAfterARestartForUnsavedRowsOrOnRequest(
+        string policy, string change, string cause)
+    {
+        await CreateAsync();
+        await Source.RunAsync(
+            "ALTER TABLE accounts ADD note text; UPDATE accounts SET note = repeat('x', 1100000) WHERE id = 1");
+        await FollowAsync("--on-gap", policy, "--no-topics", "--compatibility", "0.7");
+        var latest = await Source.LinesAsync(Rows);
+
+        await LoseSlotAndRestartAsync(change);
+
+        await _pipeline.UntilFailedAsync(cause);
+        Assert.Equal(latest, await _pipeline.Target.LinesAsync(Rows));
+        Assert.Equal("resync", await FixAsync(cause));
+    }
+
+    [Fact]
+    public async Task TheCautiousPolicyRepairsALostSlotWithoutARestart()
+    {
+        await CreateAsync();
+        await FollowAsync("--on-gap", "resync-unless-restarted", "--no-topics");
+
+        await StopCaptureAsync();
+        await Source.RunAsync(DropSlots, "DELETE FROM accounts WHERE id = 3");
+        await CaptureAsync("resume");
+
+        await _pipeline.UntilEqualAsync();
+    }
+
+    [Fact]
     public async Task MaskedTextThatIsCopiedIntoANewColumnStopsTheCapture()
     {
         await CreateAsync();
@@ -483,6 +533,15 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
     {
         await CaptureAsync("pause");
         await UntilAsync($"SELECT NOT EXISTS ({Slots} AND active)");
+    }
+
+    private async Task LoseSlotAndRestartAsync(string change)
+    {
+        await StopCaptureAsync();
+        await Source.RunAsync(DropSlots, change);
+        await _postgres.StopAsync();
+        await _postgres.BootAsync();
+        await CaptureAsync("resume");
     }
 
     private Task UntilAsync(string condition) =>

@@ -136,12 +136,18 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
             { Code = "source_rewound" };
         }
         var isLostByRestore = _beginning == Beginning.Lost && _requests is [.., { IsOfRestore: true }];
-        if (!Pending.Any() && !isLostByRestore && _beginning != Beginning.Target)
-            await RequirePolicyAsync(missing, position, cancellation);
+        var needsPolicy = !Pending.Any() && !isLostByRestore && _beginning != Beginning.Target;
+        var doubt = needsPolicy && _isPositionLost && _beginning != Beginning.Lost
+            ? await context.Kind.NewCopySource(_config, context.Log).FindDoubtAsync(position, cancellation) : null;
+        if (needsPolicy)
+            RequirePolicy(missing, doubt);
 
         IsRewound = rewind is not null;
         context.Log($"{missing.As("missing")}: the affected tables are copied again");
-        Copy(_isPositionLost ? null : [.. gaps.SelectMany(gap => gap.Tables ?? []).Distinct()], missing);
+        if (doubt is not null)
+            Copy(new CopyEntry(Tables: null, $"{missing}. {doubt}") { Cause = CopyCause.PossibleRestore });
+        else
+            Copy(_isPositionLost ? null : [.. gaps.SelectMany(gap => gap.Tables ?? []).Distinct()], missing);
     }
 
     /// <param name="tables">Full names; null for all.</param>
@@ -212,17 +218,18 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
         return json.ToArray();
     }
 
-    /// <summary>The policy is no consent to overwrite targets that may be the only copy of some changes.</summary>
-    private async Task RequirePolicyAsync(string missing, LogPosition position, CancellationToken cancellation)
+    /// <param name="doubt">Why the source may have been restored; null if it was not.</param>
+    private void RequirePolicy(string missing, string? doubt)
     {
         var resync = "run " + Remedy.Resync(Pipeline);
-        if (_isPositionLost && _beginning != Beginning.Lost
-            && await context.Kind.NewCopySource(_config, context.Log).FindDoubtAsync(position, cancellation)
-                is { } doubt)
+        var resyncs = SnapshotProperties.ResyncsGaps(_config) || _config[SnapshotProperties.Mode] == "when_needed";
+        var stopsInDoubt = _config[SnapshotProperties.GapPolicy] == SnapshotProperties.CautiousResync
+            || _config.Compatibility is { StopsAtPossibleRestore: true, SavesRowsAtPossibleRestore: false };
+        if (doubt is not null && (stopsInDoubt || !resyncs))
             throw new ConnectorException($"{missing}. {doubt}",
                 "if the source was restored, first save what you need from the target; " + resync)
             { Code = "gap" };
-        if (_config[SnapshotProperties.GapPolicy] != "resync" && _config[SnapshotProperties.Mode] != "when_needed")
+        if (!resyncs)
             throw new ConnectorException(missing, resync) { Code = "gap" };
     }
 

@@ -34,7 +34,7 @@ internal sealed class SourceStart(
     public static Finding FindingOf(ConnectorConfig config, LogGap gap)
     {
         var action = IsWarning(config, gap) ? "the stream continues"
-            : config[SnapshotProperties.GapPolicy] == "resync"
+            : SnapshotProperties.ResyncsGaps(config)
             || config[SnapshotProperties.Mode] is "when_needed" or "always"
                 ? "the affected tables are re-read at startup" : null;
         return action is not null
