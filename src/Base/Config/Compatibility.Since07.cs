@@ -16,4 +16,10 @@ public sealed partial record Compatibility
 
     /// <summary>Whether a new pipeline prints the hints that need no action only in a dry run.</summary>
     public bool KeepsAdviceForDryRun => IsAtLeast(Release.V07);
+
+    /// <summary>Whether saving the rows takes the place of <see cref="StopsAtPossibleRestore"/>.</summary>
+    public bool SavesRowsAtPossibleRestore => IsAtLeast(Release.V07);
+
+    /// <summary>Whether saving the rows takes the place of <see cref="CopyStopsAtDroppedPartition"/>.</summary>
+    public bool SavesDroppedPartition => IsAtLeast(Release.V07);
 }
