@@ -72,6 +72,8 @@ internal sealed class JdbcSettings
 
     public string Connector => _config.Name;
 
+    public Compatibility Defaults => _config.Compatibility;
+
     /// <summary>Whether the source has applied its foreign keys and triggers, so the target's must not act.</summary>
     public bool IsPipeline => _config.Given.ContainsKey(PipelineSettings.CaptureProperty);
 

@@ -77,7 +77,7 @@ internal abstract class ObjectReader(Database target, SourceScheme source, Conne
         try
         {
             var catalogs = await ReadBothAsync(cancellation);
-            catalogs.CreatesPrograms = capture.Compatibility.CopiesViewsAndRoutines;
+            catalogs.CreatesPrograms = Settings.Defaults.CopiesViewsAndRoutines;
             return catalogs;
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested) // Each driver has its own exceptions.
