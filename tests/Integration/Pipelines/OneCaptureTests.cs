@@ -14,7 +14,7 @@ namespace Millrace.Integration.Pipelines;
 /// </summary>
 public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<PipelineServers>, IAsyncLifetime
 {
-    private const string Rows = "SELECT id || ' ' || total FROM orders ORDER BY id";
+    private const string Rows = "SELECT id || ' ' || total FROM orders";
 
     private readonly string _name = "s" + Guid.NewGuid().ToString("N")[..8];
     private readonly int _sqlPort = FreePort.Next();
@@ -136,7 +136,7 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
 
         Assert.Equal(3, TopicReader.Read(_server.Bootstrap, [$"{_name}_avro.public.orders"]).Count);
         Assert.Equal(2, StreamedRows().Count);
-        Assert.Contains("it is paused", await _server.RunAsync(0, "trace", $"{_name}_avro.public.orders", "3"));
+        Assert.Contains("it is paused", await _server.RunAsync(1, "trace", $"{_name}_avro.public.orders", "3"));
         await _server.RunAsync(0, "pipeline", "resume", Stream);
         await _server.RunAsync(0, "pipeline", "verify", Stream);
         await _server.RunAsync(0, "pipeline", "verify", $"{_name}_avro");
@@ -222,7 +222,7 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
         _server.Environment = [$"MILLRACE_COMPATIBILITY={second ?? "current"}"];
         await _server.StartAgain();
         await ReplicateAsync();
-        await _server.RunAsync(0, "diff", _file);
+        await _server.RunAsync(0, "plan", "--check", _file);
         Assert.Equal(hasTopics, TableTopics().Count > 0);
 
         await SqlAsync($"DROP SOURCE {_name}");
@@ -231,7 +231,7 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
         await Poll.Until(() => Topics().Count == 0, () => string.Join(' ', Topics()));
         await _server.RunAsync(0, "apply", _file);
         await _server.RunAsync(0, "pipeline", "verify", _name);
-        await _server.RunAsync(0, "diff", _file);
+        await _server.RunAsync(0, "plan", "--check", _file);
         Assert.Equal(hasTopics, TableTopics().Count > 0);
         Assert.Single(await SlotsAsync());
     }
@@ -249,7 +249,7 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
         await _server.RunAsync(0, "pipeline", "wait", Stream);
         var expected = await _source.LinesAsync(Rows);
         Assert.Equal(expected, await _copy.LinesAsync(Rows));
-        Assert.Equal(expected, await SqlAsync(Rows));
+        Assert.Equal(expected, (await SqlAsync(Rows)).Order(StringComparer.Ordinal));
         Assert.Equal(expected, StreamedRows());
     }
 
@@ -287,14 +287,15 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
             .Select(value => JsonNode.Parse(value)!),
     ];
 
-    private List<string> StreamedRows() =>
-    [
-        .. from change in Events($"{Stream}.public.orders")
-           group change by (int)(change["after"] ?? change["before"])!["id"]! into ofKey
-           orderby ofKey.Key
-           where ofKey.Last()["after"] is not null
-           select $"{ofKey.Key} {ofKey.Last()["after"]!["total"]}",
-    ];
+    private List<string> StreamedRows()
+    {
+        var rows =
+            from change in Events($"{Stream}.public.orders")
+            group change by (int)(change["after"] ?? change["before"])!["id"]! into ofKey
+            where ofKey.Last()["after"] is not null
+            select $"{ofKey.Key} {ofKey.Last()["after"]!["total"]}";
+        return [.. rows.Order(StringComparer.Ordinal)];
+    }
 
     private List<string> TableTopics() => Topics().FindAll(it => it.Contains(".public.", StringComparison.Ordinal));
 
