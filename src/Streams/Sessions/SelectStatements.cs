@@ -18,18 +18,17 @@ internal sealed class SelectStatements(SessionContext session, Catalog catalog, 
     /// <summary>How long a statement waits for views that are behind, before it tries to compute them.</summary>
     private static readonly TimeSpan CatchUpWait = TimeSpan.FromMilliseconds(100), LongWait = TimeSpan.FromSeconds(1);
 
+    /// <summary>Follows from the views that the statement names, even if it then computes them.</summary>
+    private bool _requiresOneMoment;
+
     /// <summary>Limits each attempt at one moment, with all its requests.</summary>
-    private TimeSpan AttemptTimeout => TimeSpan.FromSeconds(RequiresOneMoment ? 10 : 2);
+    private TimeSpan AttemptTimeout => TimeSpan.FromSeconds(_requiresOneMoment ? 10 : 2);
 
     /// <summary>Null if the statement cannot compute views that are behind.</summary>
     public InlineViews? Inline { get; init; }
 
-    /// <summary>Whether the statement fails, instead of warning, if its related views have no common position.
-    /// </summary>
-    public bool RequiresOneMoment { get; init; }
-
     private ComputedViews? Computed => Inline is null ? null
-        : new ComputedViews(session, catalog, snapshot, Inline) { ComputesStopped = RequiresOneMoment };
+        : new ComputedViews(session, catalog, snapshot, Inline) { ComputesStopped = _requiresOneMoment };
 
     /// <summary>Returns null if the plan reads a topic, or no relation.</summary>
     public StoredQuery? AsStored(QueryPlan plan) =>
@@ -38,6 +37,8 @@ internal sealed class SelectStatements(SessionContext session, Catalog catalog, 
     /// <param name="stored">The result of <see cref="AsStored"/>.</param>
     public async Task<SqlResult> SelectAsync(QueryPlan plan, StoredQuery? stored, CancellationToken cancellation)
     {
+        _requiresOneMoment = session.RequiresOneMoment ?? plan.Inputs.Any(
+            input => input.Plan is not null && catalog.Entries[input.Name].OwnDefaults().RequiresOneMoment);
         if (snapshot.ViewBehindOthers(plan.Inputs) is not { } behind)
             return await ReadAsync(plan, stored, cancellation);
         await session.Permissions.RequireReadAsync(plan.Inputs, cancellation);
@@ -48,7 +49,7 @@ internal sealed class SelectStatements(SessionContext session, Catalog catalog, 
                 + "views that are behind from their inputs; see SHOW QUERIES");
             return await ReadAsync(computed, AsStored(computed), cancellation);
         }
-        if (!RequiresOneMoment)
+        if (!_requiresOneMoment)
             return await ReadAsync(plan, stored, cancellation);
         await WarnAsync(plan, snapshot.Has, cancellation);
         throw new SqlException(SqlState.SerializationFailure,
@@ -106,7 +107,7 @@ internal sealed class SelectStatements(SessionContext session, Catalog catalog, 
                 ? await AttemptAsync(token => views.TryPlanAsync(plan, token), cancellation) : null;
             if (computed is not null && await TryComputeSmallAsync(computed, positions, cancellation) is { } batches)
                 return Result(plan, _ => batches.ToAsyncEnumerable().Select(Checked), cancellation);
-            if (!RequiresOneMoment)
+            if (!_requiresOneMoment)
             {
                 session.Notice("the result can mix different moments, because a view that it reads was behind its "
                     + "inputs. A materialized view of this query has one moment");

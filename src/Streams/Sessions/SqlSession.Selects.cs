@@ -58,14 +58,12 @@ public sealed partial class SqlSession
     private async Task<SqlResult> SelectAsync(SelectStatement statement, Catalog catalog, BindContext context,
         Snapshot snapshot, CancellationToken cancellation)
     {
-        var plan = await PlanAsync(statement.Query, catalog, context, snapshot, cancellation);
         var selects = new SelectStatements(_session, catalog, snapshot)
         {
             Inline = views =>
                 PlanAsync(statement.Query, catalog, context with { ComputesView = views }, snapshot, cancellation),
-            RequiresOneMoment = _session.RequiresOneMoment ?? plan.Inputs.Any(
-                input => input.Plan is not null && catalog.Entries[input.Name].OwnDefaults().RequiresOneMoment),
         };
+        var plan = await PlanAsync(statement.Query, catalog, context, snapshot, cancellation);
         var stored = selects.AsStored(plan);
 
         // A cached plan runs only while the same views are behind, so it needs no such check of its own.
