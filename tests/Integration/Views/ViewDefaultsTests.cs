@@ -50,6 +50,10 @@ public sealed class ViewDefaultsTests(Servers servers) : IAsyncLifetime
         await AssertMixesAsync(_sql, "old");
         await AssertMixesAsync(_sql, "pinned");
         await AssertHasOneMomentAsync(_sql, "new");
+        Assert.Equal(["2|2"], await _sql.RunAsync("""
+            CREATE STREAM kept (a bigint, b bigint);
+            INSERT INTO kept SELECT sum, (SELECT count(*) FROM t) FROM new; TABLE kept
+            """));
         await _sql.RunAsync("SET millrace.require_one_moment = off");
         await AssertMixesAsync(_sql, "new");
 
