@@ -69,6 +69,33 @@ public sealed class PipelineRightsTests(SecuredServer fixture, Servers servers)
     }
 
     [Fact]
+    public async Task TheManualsRightsSufficeForReadersOfOneCapture()
+    {
+        var server = await fixture.StartedAsync();
+        await GrantAsync(server, "joint");
+        var source = await DatabaseAsync("joint", "CREATE TABLE joint_t (id int PRIMARY KEY)");
+        string[] newest = ["--compatibility", "0.7"];
+
+        await RunAsync(server, "team", 0, ["stream", source, .. newest]);
+        await RunAsync(server, "team", 0, ["replicate", source, await DatabaseAsync("joint_to"), .. newest]);
+        using var client = server.Client("team");
+        await servers.Postgres.SqlAsync("joint", "INSERT INTO joint_t VALUES (7)");
+        var (created, body) = await client.Send("POST /sql",
+            $"CREATE SOURCE joint FROM '{source}' FOR ALL TABLES WITH (compatibility = '0.7'); FLUSH");
+        Assert.True(created == HttpStatusCode.OK, body);
+
+        Assert.Equal(1, await servers.Postgres.ScalarAsync<long>(
+            "joint", "SELECT count(*) FROM pg_replication_slots WHERE database = 'joint' AND NOT temporary"));
+        Assert.Contains("1 rows of the source, 0 differ", await RunAsync(server, "team", 0, "verify", "joint_events"));
+        await RunAsync(server, "team", 0, "verify", "joint");
+        using var stranger = server.Client("reader");
+        Assert.NotEqual(HttpStatusCode.OK, (await stranger.Send("POST /sql", "SELECT * FROM joint_t")).Status);
+        await client.Send("POST /sql", "DROP SOURCE joint CASCADE");
+        foreach (var name in new[] { "joint", "joint_events" })
+            await RunAsync(server, "team", 0, "pipeline", "delete", name);
+    }
+
+    [Fact]
     public async Task APipelineRunsWithoutRightsToItsGroup()
     {
         const string Name = "groupless";

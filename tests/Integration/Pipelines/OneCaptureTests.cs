@@ -208,6 +208,24 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
         Assert.DoesNotContain("19.90", values);
     }
 
+    [Fact]
+    public async Task AStreamContinuesOnTheOldDatabaseAfterACutoverWithAWayBack()
+    {
+        await StartAsync("0.7");
+        await ReplicateAsync();
+        await StreamAsync();
+        await _source.RunAsync($"GRANT SET ON PARAMETER session_replication_role TO {_name}");
+
+        await _server.RunAsync(0, "pipeline", "cutover", _name, "--reverse", "--accept", _name);
+        await _copy.RunAsync("INSERT INTO orders VALUES (3, 1, 3.30)");
+        await _server.RunAsync(0, "pipeline", "wait", $"{_name}-back");
+        await _server.RunAsync(0, "pipeline", "wait", Stream);
+
+        Assert.Equal(await _copy.LinesAsync(Rows), await _source.LinesAsync(Rows));
+        Assert.Equal(await _copy.LinesAsync(Rows), StreamedRows());
+        Assert.All(TableTopics(), topic => Assert.StartsWith(Stream, topic));
+    }
+
     [Theory]
     [InlineData(null, "0.7", true)]
     [InlineData("0.7", null, false)]
