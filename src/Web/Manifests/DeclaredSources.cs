@@ -22,6 +22,8 @@ internal sealed class DeclaredSources(ManifestScope scope) : ISectionControl
             [SourcePassword.Name] = "password",
         };
 
+    private static readonly Field Defaults = Of(nameof(PipelineOptions.Compatibility));
+
     private readonly PipelineFields _fields = new(scope);
 
     private Catalog Catalog => scope.Rehearsal.Catalog;
@@ -53,6 +55,7 @@ internal sealed class DeclaredSources(ManifestScope scope) : ISectionControl
     {
         var described = _fields.Describe(ManifestFormat.Sources, source.Name, ControlOf(source.Name).StoredIn(Catalog));
         described.Values[Rename.Name] = source.Capture?.Aliases is { } aliases ? Declaration.MapOf(aliases) : null;
+        described.Values[Defaults.Name] = source.DefaultsOn(scope.All.Plugins.Context.Compatibility).Column.Name;
         var isNative = source.Rules >= CatalogEntry.NativeRules;
         described.Values[NativeSemantics.Name] = isNative;
         return isNative != source.OwnDefaults().HasNativeSemantics ? described
@@ -76,8 +79,8 @@ internal sealed class DeclaredSources(ManifestScope scope) : ISectionControl
 
     private async Task<ManifestStep?> CheckChangeAsync(ObjectChange change)
     {
-        if (change.Affects(NativeSemantics))
-            throw new ConfigException(NativeSemantics.Name, null, "cannot change; drop the source and create it again");
+        if (Array.Find([NativeSemantics, Defaults], change.Affects) is { } permanent)
+            throw new ConfigException(permanent.Name, null, "cannot change; drop the source and create it again");
         var control = ControlOf(change.Name);
         if (OptionsOf(await _fields.RequestAsync(change, control.StoredIn(Catalog))) is not [_, ..] options)
             return null;

@@ -16,6 +16,9 @@ internal static class SourceOptions
     /// <summary>The catalog has a source's names for its tables.</summary>
     private static readonly PipelineOption Rename = PipelineOption.Of(nameof(PipelineRequest.Rename));
 
+    /// <summary>It has decided the names and the meaning of a source's tables, so it cannot change.</summary>
+    private static readonly PipelineOption Defaults = PipelineOption.Of(nameof(PipelineRequest.Compatibility));
+
     public static PipelineRequest Of(CreateSource statement)
     {
         var request = Of(statement.Options, All.Where(it => !it.IsOfChange && it != Tables), "password",
@@ -30,7 +33,7 @@ internal static class SourceOptions
 
     public static PipelineRequest Of(AlterSource statement) => statement.Verb == SourceVerb.Resync
         ? Of(statement.Options, [Tables, Overwrite])
-        : Of(statement.Options, All, "password", "url", "dry_run");
+        : Of(statement.Options, All.Where(it => it != Defaults), "password", "url", "dry_run");
 
     /// <summary>A pipeline's message with the statements and options of a source.</summary>
     public static string Reword(Remedy message, string source) =>
