@@ -17,7 +17,8 @@ public static class BlankDelete
         {
             JsonObject? whole = Parse(value);
             JsonObject? data = whole?["data"] as JsonObject ?? whole; // A CloudEvent has the change in its data.
-            if (PayloadOf(data) is not { } change || (string?)change["op"] != "d" || !change.ContainsKey("before"))
+            if (PayloadOf(data) is not { } change || !change.ContainsKey("before")
+                || (string?)(change["op"] ?? whole?["iodebeziumop"]) != "d")
                 return null;
             change["before"] = change["before"] is JsonObject row && PayloadOf(Parse(key)) is { } keyFields
                 ? KeyOnly(row, keyFields, FieldOf(data?["schema"], "before"))

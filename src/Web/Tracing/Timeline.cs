@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Millrace.Admin.Records;
 using Millrace.Client;
 using Millrace.Client.Consuming;
@@ -77,10 +78,27 @@ internal static class Timeline
         _ => "change",
     };
 
-    public static DebeziumChange? DataOfCloudEvent(DecodedValue value, string topic) =>
-        value.Kind == DecodedKind.Json && Member(JsonElement.Parse(value.Text), "data") is { } data
-            ? RecordText.Decode(Encoding.UTF8.GetBytes(data.GetRawText()), topic, isKey: false).Debezium
-            : null;
+    /// <summary>A CloudEvent has the rows in its data, and the envelope's other fields as attributes.</summary>
+    public static DebeziumChange? DataOfCloudEvent(DecodedValue value, string topic)
+    {
+        if (value.Kind != DecodedKind.Json)
+            return null;
+        var whole = JsonElement.Parse(value.Text);
+        if (Member(whole, "data") is not { ValueKind: JsonValueKind.Object } data
+            || JsonObject.Create(data) is not { } envelope)
+            return null;
+        if (Attribute("op") is { } operation)
+        {
+            var source = new JsonObject { ["ts_ms"] = long.TryParse(Attribute("ts_ms"), out var ms) ? ms : 0 };
+            foreach (var field in PositionFields)
+                source[field] = Attribute(field);
+            (envelope["op"], envelope["source"]) = (operation, source);
+        }
+        return RecordText.Decode(JsonSerializer.SerializeToUtf8Bytes(envelope), topic, isKey: false).Debezium;
+
+        string? Attribute(string field) =>
+            Member(whole, $"iodebezium{field.Replace("_", "", StringComparison.Ordinal)}")?.ToString();
+    }
 
     private static JsonElement? Member(JsonElement parent, string name) =>
         parent.ValueKind == JsonValueKind.Object && parent.TryGetProperty(name, out var member)

@@ -197,7 +197,12 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
         await ReplicateAsync();
         await StreamAsync();
         await StreamAsync("--name", $"{_name}_more", "--events", "cloudevents");
-        await _source.RunAsync("DELETE FROM orders WHERE person = 2; DELETE FROM people WHERE id = 2");
+        await _source.RunAsync("ALTER TABLE people REPLICA IDENTITY FULL",
+            "DELETE FROM orders WHERE person = 2; DELETE FROM people WHERE id = 2");
+        await _server.RunAsync(0, "pipeline", "wait", $"{_name}_more");
+        var traced = await _server.RunAsync(0, "trace", $"{_name}_more.public.orders", "2", "--json");
+        var operations = JsonNode.Parse(traced)!["changes"]!.AsArray().Select(it => $"{it!["operation"]}");
+        Assert.Equal(["copy", "delete"], operations);
 
         await _server.RunAsync(0, "erase", "people", "2", "--execute");
 
@@ -206,6 +211,7 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
         Assert.Contains("card-one", values);
         Assert.DoesNotContain("card-two", values);
         Assert.DoesNotContain("19.90", values);
+        Assert.Single(Events($"{_name}_more.public.people"), it => $"{it["iodebeziumop"]}" == "d");
     }
 
     [Fact]
