@@ -82,7 +82,11 @@ internal sealed class CaptureSharing(CaptureRecord record, IReadOnlyDictionary<s
         string[] shaping = ["transforms", "key.converter", "value.converter", "field.name.adjustment", "topic.naming"];
         var patched = capture.Keys.FirstOrDefault(
             key => shaping.Any(start => key.StartsWith(start, StringComparison.Ordinal)));
-        var hasOwnExpressions = SourceProperties.TablesIn(capture) is null
+
+        // The union of the readers' lists need not have the form of one list.
+        var lists = record.Readers.Keys.DefaultIfEmpty(record.Name)
+            .Select(it => ReaderLists.PropertiesFor(capture, it));
+        var hasOwnExpressions = lists.Any(it => SourceProperties.TablesIn(it) is null)
             || record.ColumnExpressions.Values.Any(list => list.Length > 0);
         return patched is not null ? $"it has the property {patched}"
             : hasOwnExpressions ? "its tables or columns were set by hand" : null;
