@@ -122,14 +122,7 @@ internal sealed partial class PipelineSetup(
         if (checkpoint is null)
             _found.AddRange(definition.IdleRemovalsOf(request));
         sink = WithRules(sink, definition, tables, checkpoint);
-        _found.AddRange(new RulePlan(connectors, Pair, connectors.Resolve(sink).Config, stored: [])
-            .Check(tables, copied: tables));
-        _found.AddRange(CheckModes(sink, capture, tables, checkpoint));
-        _found.AddRange(CheckPseudonyms(connectors.Resolve(sink).Config, capture, tables, checkpoint));
-        _found.AddRange(await new CastPlan(connectors, Pair, connectors.Resolve(sink).Config, stored: [])
-            .CheckAsync(capture, tables, copied: checkpoint is null ? tables : [], cancellation));
-        _found.AddRange(CheckStore(sink, capture, tables));
-        _found.AddRange(new RuleOptions(request).KeptOf(PipelineDefinition.RulesOf(sink).Values));
+        await CheckRulesAsync(sink, capture, tables, checkpoint);
         await CheckCaptureAsync(capture, tables, schema, choice, continues: checkpoint is not null);
         if (own is not null)
             await CheckOwnTopicsAsync(own.WriterOf(capture, connectors.Resolve(sink).Config));
@@ -156,6 +149,19 @@ internal sealed partial class PipelineSetup(
         if (!IsWayBack)
             await AwaitReportAsync(name);
         return plan;
+    }
+
+    private async Task CheckRulesAsync(
+        Dictionary<string, string> sink, ConnectorConfig capture, List<SurveyedTable> tables, Checkpoint? checkpoint)
+    {
+        _found.AddRange(new RulePlan(connectors, Pair, connectors.Resolve(sink).Config, stored: [])
+            .Check(tables, copied: tables));
+        _found.AddRange(CheckModes(sink, capture, tables, checkpoint));
+        _found.AddRange(CheckPseudonyms(connectors.Resolve(sink).Config, capture, tables, checkpoint));
+        _found.AddRange(await new CastPlan(connectors, Pair, connectors.Resolve(sink).Config, stored: [])
+            .CheckAsync(capture, tables, copied: checkpoint is null ? tables : [], cancellation));
+        _found.AddRange(CheckStore(sink, capture, tables));
+        _found.AddRange(new RuleOptions(request).KeptOf(PipelineDefinition.RulesOf(sink).Values));
     }
 
     /// <summary>A pipeline counts as unhealthy until it has a report, which the caller's next request must not see.

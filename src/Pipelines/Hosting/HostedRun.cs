@@ -117,24 +117,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         if (mark is { Stage: not CutoverStage.Activated })
             throw mark.RefusalOf(name);
         var pseudonyms = new PseudonymSession(config);
-        var context = new TargetContext(config, source, servers)
-        {
-            IsActive = mark is not null,
-            Log = LogOf(output, name),
-            Found = Progress.Find,
-            Withdraw = Progress.Forget,
-            Source = plugins.SourceOf(source),
-            Altered = sql => Record("ddl", "PipelineDdl", sql, level: null),
-            Repaired = RecordRepair,
-            Noted = text => Record("repair", "PipelineRepair", text, level: null),
-            Notes = _state.NotesOf(name),
-            NotesOfOthers = NotesOfOthersAsync,
-            PlainSinks = PlainSinks,
-            Hides = pseudonyms.Rules.Hides,
-            Excludes = pseudonyms.Rules.Excludes,
-            IsOfOwnSource = (other, token) =>
-                new DatabaseIdentities(host.Connectors, token).IsOfSourceAsync(other, config, source),
-        };
+        var context = ContextOf(config, source, _state, pseudonyms, isActive: mark is not null);
         var own = OwnTopics.Of(name, config.Given, source.Given);
         if (own is not null)
             Progress.TopicOf = own.Rename;
@@ -180,6 +163,27 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
 
         string Listed(string table) => scheme.ListedNameOf(source, table);
     }
+
+    private TargetContext ContextOf(
+        ConnectorConfig config, ConnectorConfig source, StateTopic state, PseudonymSession pseudonyms, bool isActive) =>
+        new(config, source, host.Connectors.BootstrapServers)
+        {
+            IsActive = isActive,
+            Log = LogOf(output, name),
+            Found = Progress.Find,
+            Withdraw = Progress.Forget,
+            Source = host.Connectors.Plugins.SourceOf(source),
+            Altered = sql => Record("ddl", "PipelineDdl", sql, level: null),
+            Repaired = RecordRepair,
+            Noted = text => Record("repair", "PipelineRepair", text, level: null),
+            Notes = state.NotesOf(name),
+            NotesOfOthers = NotesOfOthersAsync,
+            PlainSinks = PlainSinks,
+            Hides = pseudonyms.Rules.Hides,
+            Excludes = pseudonyms.Rules.Excludes,
+            IsOfOwnSource = (other, token) =>
+                new DatabaseIdentities(host.Connectors, token).IsOfSourceAsync(other, config, source),
+        };
 
     private TargetLimits? LimitsOf(ConnectorConfig config) =>
         config.Given.GetValueOrDefault(PipelineSettings.ToProperty) is { Length: > 0 } url

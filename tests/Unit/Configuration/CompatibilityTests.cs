@@ -15,7 +15,8 @@ public sealed class CompatibilityTests
             {
                 var stored = atCreation.NameToStore(chosen);
                 var expected = chosen ?? atCreation.Column.Name;
-                Assert.All(Settings[place..], later => Assert.Equal(expected, Find(later).OfObject(stored).Column.Name));
+                foreach (var later in Settings[place..])
+                    Assert.Equal(expected, Find(later).OfObject(stored).Column.Name);
             }
         }
     }
