@@ -32,7 +32,7 @@ internal sealed class VerifySourceStatements(SessionContext session, VerifySourc
         await using var database = await captures.OpenRowsAsync(source, cancellation);
         using var store = session.Engine.Host.TemporaryStore();
         List<StoredTable> stored;
-        List<string> absent;
+        List<string> unmatched;
 
         // The database can take long, and an open moment keeps what later epochs replace.
         using (var moment = await BeginAsync(database, tables, cancellation))
@@ -40,10 +40,16 @@ internal sealed class VerifySourceStatements(SessionContext session, VerifySourc
             var definitions = StoredTables.DefinitionsIn(moment);
             stored = [.. tables.Where(it => definitions.ContainsKey(it.StoreId)).OrderBy(it => it.Name)
                 .Select(it => Read(it, definitions[it.StoreId], moment, store, cancellation))];
-            absent = [.. database.Tables.Except(definitions.Values.Select(it => it.FullName))];
+            unmatched =
+            [
+                .. database.Tables.Except(definitions.Values.Select(it => it.FullName))
+                    .Select(name => $"{name}: the source does not have this table"),
+                .. tables.Where(it => !definitions.ContainsKey(it.StoreId))
+                    .Select(it => $"{it.Name}: {it.Divergence ?? "it does not follow a table of the database"}"),
+            ];
         }
 
-        absent.ForEach(table => session.Notice($"{table}: the source does not have this table"));
+        unmatched.ForEach(session.Notice);
         var results = new List<TableResult>();
         foreach (var table in stored)
             results.Add(await CompareAsync(table, database, cancellation));
@@ -51,12 +57,12 @@ internal sealed class VerifySourceStatements(SessionContext session, VerifySourc
         if (differs && await database.HasReadLaterChangesAsync(cancellation))
             throw Undecided("rows differ, but the database kept no snapshot while it was written",
                 "Try again when nothing writes to it.");
-        var wrong = absent.Count + results.Count(it => it != TableResult.Equal);
+        var wrong = unmatched.Count + results.Count(it => it != TableResult.Equal);
         if (differs || wrong == 0)
             await Verdicts.StoreAsync(session, source, beganAt, isEqual: !differs, cancellation);
         if (wrong > 0)
-            throw new SqlException(SqlState.AssertFailure,
-                $"\"{statement.Name}\" differs from its database in {wrong} of {absent.Count + stored.Count} table(s)");
+            throw new SqlException(
+                SqlState.AssertFailure, $"\"{statement.Name}\" differs from its database in {wrong} table(s)");
         session.Inform($"\"{statement.Name}\" equals its database, with {stored.Count} table(s)");
         return new SqlResult("VERIFY SOURCE");
     }

@@ -126,11 +126,14 @@ public sealed partial class DatabaseSourceTests(Servers servers) : IAsyncLifetim
         await Poll.Until(async () => (await _sql.RunAsync("TABLE parts")).Count == 0, () => _server.Errors);
         await _sql.RunAsync("FLUSH");
         await CompareAsync("SELECT max(state) FROM tasks", "TABLE latest");
+        await _sql.FailsAsync($"VERIFY SOURCE {_name}");
+        Assert.Contains("tasks: the source does not capture twice", _sql.Notices, Ordinal);
 
         await _postgres.RunAsync("DROP TABLE prices");
         await _sql.RunAsync($"ALTER SOURCE {_name} REFRESH");
         await _sql.RunAsync("TABLE v");
         Assert.Contains("the database no longer has table public.prices", _sql.Notices, Ordinal);
+        Assert.Contains("in 2 table(s)", await _sql.FailsAsync($"VERIFY SOURCE {_name}"), Ordinal);
         await _sql.RunAsync($"DROP SOURCE {_name} CASCADE");
     }
 
@@ -214,6 +217,7 @@ public sealed partial class DatabaseSourceTests(Servers servers) : IAsyncLifetim
         await source.SqlAsync("ALTER TABLE Orders RENAME COLUMN n TO m, ADD n int", "CREATE TABLE log (line text)",
             "INSERT INTO log VALUES ('a'), ('a')", "DELETE FROM log LIMIT 1", "UPDATE Orders SET Id = 5");
         Assert.Equal(["5|7||a"], await _sql.RunAsync("FLUSH; SELECT Id, m, n, line FROM Orders, log"));
+        await _sql.RunAsync("VERIFY SOURCE shop");
 
         await source.SqlAsync("DROP TABLE Orders",
             "CREATE TABLE Orders (Id int PRIMARY KEY, code char(3), price decimal(8, 2), n int)");
@@ -236,6 +240,7 @@ public sealed partial class DatabaseSourceTests(Servers servers) : IAsyncLifetim
         await _sql.RunAsync("FLUSH");
         Assert.Equal(["10|3|3.5"], await _sql.RunAsync("TABLE v"));
         Assert.Equal("", _sql.Notices);
+        await _sql.RunAsync("VERIFY SOURCE shop");
         await _sql.RunAsync("DROP SOURCE shop CASCADE");
 
         Task InsertAsync(params string[] documents) => orders.InsertManyAsync(

@@ -25,7 +25,7 @@ public sealed class StatusTests
 
         await NamesAreChosenAndSuggestedAsync();
         await AllAreVerifiedAsync();
-        await AChangeThatTheLogLacksIsFoundAsync(postgres);
+        await AChangedTargetIsFoundAndRepairedAsync(postgres);
         await AFailedSinkFailsStatusAndDoctorAsync();
         await ACutoverIsShownAsync();
     }
@@ -40,12 +40,18 @@ public sealed class StatusTests
             """);
         await using var server = _server = await MillraceServer.Start();
         await SqlAsync($"CREATE SOURCE shop FROM 'mysql://root@127.0.0.1:{database.Port}/shop' FOR ALL TABLES "
-            + "WITH (mask = 't.secret', \"where\" = 't:id < 10'); FLUSH");
+            + "WITH (mask = 't.secret', \"where\" = 't:id < 10'); CREATE MATERIALIZED VIEW names AS SELECT name FROM t");
         await database.ScriptAsync("INSERT INTO t VALUES (3, 'salt', 'd', 0.10, now(3)), (40, 'oil', 'e', 9, NULL)");
         Assert.Contains("t: equal, with 3 row(s)", await RunAsync(0, "verify", "shop"));
 
         await database.ScriptAsync("SET sql_log_bin = 0; UPDATE t SET name = 'rum' WHERE id = 2");
         Assert.Contains("only in the database: (2, rum, ***, NULL, NULL)", await RunAsync(1, "verify", "shop"));
+        Assert.Contains("ALTER SOURCE shop RESYNC", await RunAsync(1, "status", "names"));
+        Assert.Contains("view names: not compared", await RunAsync(1, "verify", "names"));
+
+        await SqlAsync("ALTER SOURCE shop RESYNC; FLUSH");
+        await RunAsync(0, "verify", "shop");
+        await RunAsync(0, "status");
     }
 
     [Fact]
@@ -121,22 +127,14 @@ public sealed class StatusTests
             "connector loader");
     }
 
-    private async Task AChangeThatTheLogLacksIsFoundAsync(PrivatePostgres postgres)
+    private async Task AChangedTargetIsFoundAndRepairedAsync(PrivatePostgres postgres)
     {
-        // The publication lacks updates only within the transaction, so no check of the capture can see that.
-        await postgres.SqlAsync("shop", """
-            BEGIN;
-            ALTER PUBLICATION millrace_shop SET (publish = 'insert, delete, truncate');
-            UPDATE orders SET total = 9 WHERE id = 2;
-            ALTER PUBLICATION millrace_shop SET (publish = 'insert, update, delete, truncate');
-            COMMIT
-            """);
+        await postgres.SqlAsync("copy", "UPDATE orders SET total = 9 WHERE id = 2");
         var verdicts = JsonNode.Parse(await RunAsync(1, "verify", "shop", "-o", "json"))!.AsArray();
-        Assert.Equal(["false", "false"], verdicts.Select(it => $"{it!["is_equal"]}"));
-        Assert.Contains("orders: only in the database: (2, 9)", verdicts[1]!["report"]!.AsArray().GetValues<string>());
-        Assert.Contains("ALTER SOURCE shop RESYNC", await RunAsync(1, "status", "view/log"));
+        Assert.Equal(["pipeline false", "source true"], verdicts.Select(it => $"{it!["kind"]} {it["is_equal"]}"));
+        Assert.Contains("Wrong result in pipeline shop", await RunAsync(1, "status", "shop"));
+        await RunAsync(0, "status", "source/shop");
 
-        await SqlAsync("ALTER SOURCE shop RESYNC; FLUSH");
         Assert.Contains("--repair has no effect on source shop", await RunAsync(0, "verify", "shop", "--repair"));
         await Poll.Until(async () => (await TryAsync("status")).Code == 0, () => _server.Errors);
     }
