@@ -202,9 +202,10 @@ public sealed class StreamCommandTests(PipelineServers servers) : IClassFixture<
         await sql.RunAsync($"CREATE SOURCE {_name} FROM '{_url}' FOR ALL TABLES");
         Assert.Contains("WITH (events = 'json')", sql.Notices);
 
-        Assert.Contains($"with --name {_name}-2.", await _server.RunAsync(1, "stream", _url));
+        Assert.Contains($"from the journal of connector {_name}-source", await _server.RunAsync(0, "stream", _url));
         await _server.RunAsync(0, "stream", _url, "--name", $"{_name}-2");
 
+        Assert.Single(Events($"{_name}_events.public.orders"));
         Assert.Single(Events($"{_name}-2.public.orders"));
         Assert.DoesNotContain("StreamSinkConnector", await _server.RunAsync(0, "connector", "plugins"));
     }
