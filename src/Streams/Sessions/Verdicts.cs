@@ -14,9 +14,9 @@ internal static class Verdicts
         if (entry.Verdict is not { Differs: true })
             return null;
         var source = SqlType.Quote(entry.Source ?? entry.Name);
-        var (kind, name) = entry.Capture is null ? ("VIEW", CatalogScript.NameOf(entry)) : ("SOURCE", source);
+        var subject = entry.Capture is null ? $"VIEW {CatalogScript.NameOf(entry)}" : $"SOURCE {source}";
         return new(SqlFinding.RowsDiffer, "a comparison has found that its rows differ from the database's",
-            $"run ALTER SOURCE {source} RESYNC; and then VERIFY {kind} {name}; which ends this finding if all is equal");
+            $"run ALTER SOURCE {source} RESYNC; and then VERIFY {subject}; which ends this finding if all is equal");
     }
 
     /// <summary>Does nothing if the object has been replaced, or a later comparison has ended first.</summary>

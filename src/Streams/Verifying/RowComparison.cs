@@ -29,7 +29,8 @@ internal sealed class RowComparison(IReadOnlyList<Column> columns, StateTable su
     /// <param name="show">Gets a line for each of the first ones.</param>
     public (long Extra, long Missing) Count(int maxShown, Action<string> show)
     {
-        var (extra, missing) = (0L, 0L);
+        var extra = 0L;
+        var missing = 0L;
         foreach (var (row, copies) in Differences())
         {
             if (extra + missing < maxShown)

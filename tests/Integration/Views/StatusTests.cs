@@ -40,7 +40,8 @@ public sealed class StatusTests
             """);
         await using var server = _server = await MillraceServer.Start();
         await SqlAsync($"CREATE SOURCE shop FROM 'mysql://root@127.0.0.1:{database.Port}/shop' FOR ALL TABLES "
-            + "WITH (mask = 't.secret', \"where\" = 't:id < 10'); CREATE MATERIALIZED VIEW names AS SELECT name FROM t");
+            + "WITH (mask = 't.secret', \"where\" = 't:id < 10');"
+            + "CREATE MATERIALIZED VIEW names AS SELECT name FROM t");
         await database.ScriptAsync("INSERT INTO t VALUES (3, 'salt', 'd', 0.10, now(3)), (40, 'oil', 'e', 9, NULL)");
         Assert.Contains("t: equal, with 3 row(s)", await RunAsync(0, "verify", "shop"));
 
