@@ -4,7 +4,6 @@ using Millrace.Streams.Sessions;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 using Millrace.Web.Formatting;
-using Millrace.Web.Ui.Parts;
 
 namespace Millrace.Web.Ui.Queries;
 
