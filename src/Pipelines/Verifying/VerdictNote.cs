@@ -49,7 +49,7 @@ internal sealed record VerdictNote(Guid Id, IReadOnlyList<TableVerdict> Tables)
         PipelineReports Reports() => new PipelineStates(connectors).ReportsOf(name);
     }
 
-    /// <summary>The topics' run takes no verdicts, so a stream's status has only the tables that were equal.</summary>
+    /// <summary>A stream's status takes no differences, so this stores only the tables that were equal.</summary>
     public static async Task SendOfStreamAsync(IReadOnlyList<VerificationPass> passes, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -57,7 +57,8 @@ internal sealed record VerdictNote(Guid Id, IReadOnlyList<TableVerdict> Tables)
         var equal = from pass in passes
                     from table in pass.Tables
                     where table.Value.Wrong == 0
-                    select new TableVerdict(table.Key, CopiedAtMs: 0, pass.BeganAtMs, pass.EndedAtMs);
+                    let copiedAtMs = pass.Start.CheckOf(table.Key).CopiedAtMs
+                    select new TableVerdict(table.Key, copiedAtMs, pass.BeganAtMs, pass.EndedAtMs) { Differs = false };
         var note = new VerdictNote(Guid.NewGuid(), [.. equal.DistinctBy(verdict => verdict.Table)]);
         using var state = new StateTopic(passes[0].Capture, passes[0].Connectors.BootstrapServers);
         await state.NotesOf(passes[0].Config.Name).WriteAsync(Name, StoredJson.Write(note), timeout.Token);
