@@ -59,9 +59,17 @@ public sealed class RecordedImportTests
     private static readonly string[] Relations = ["customers", "orders", "lines", .. Views];
 
     [Fact]
-    public async Task ImportedViewsContinueFromTheJournalAndTheDatabase()
+    public Task ImportedViewsContinueFromTheJournalAndTheDatabase() => ContinueAsync(format: 4, compatibility: null);
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("0.7")]
+    public Task ViewsOfFormat5Continue(string? compatibility) => ContinueAsync(format: 5, compatibility);
+
+    private static async Task ContinueAsync(int format, string? compatibility)
     {
-        using var recording = await Recording.OpenAsync(format: 4, "sql", RecordAsync);
+        using var recording = await Recording.OpenAsync(format, "sql", RecordAsync);
+        recording.SetCompatibility(compatibility);
         await using var postgres = new RecordedPostgres(PostgresPort);
         await postgres.StartFromAsync(recording);
         await using var sourcePort = new RecordedPort(SourcePort);
@@ -117,20 +125,13 @@ public sealed class RecordedImportTests
 
         // A migration would order a copy if the capture found it in the catalog before it has read the earlier changes.
         await using var server = await recording.StartWithoutTransactionsAsync();
-        await CaptureAsync(server, shop, UnreadChanges);
-        await CaptureAsync(server, shop, UnreadMigration);
+        await shop.RunAsync(UnreadChanges);
+        await postgres.UntilCapturedAsync(server);
+        await shop.RunAsync(UnreadMigration);
+        await postgres.UntilCapturedAsync(server);
         await TopicEvents.UntilAsSavedAsync(server, recording);
         Assert.Equal(0, await server.Terminate());
         await postgres.SaveAsync(recording);
-    }
-
-    /// <summary>Returns when the journal has the changes: a slot's confirmed position never passes it.</summary>
-    private static async Task CaptureAsync(MillraceServer server, TestDatabase shop, params string[] statements)
-    {
-        await shop.RunAsync(statements);
-        var end = Assert.Single(await shop.LinesAsync("SELECT pg_current_wal_lsn()"));
-        var isConfirmed = $"SELECT confirmed_flush_lsn >= '{end}' FROM pg_replication_slots";
-        await Poll.Until(async () => await shop.LinesAsync(isConfirmed) is ["t"], () => server.Errors);
     }
 
     /// <summary>Waits until the last records of each view's keys are PostgreSQL's rows.</summary>

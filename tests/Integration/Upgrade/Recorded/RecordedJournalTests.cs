@@ -29,11 +29,21 @@ public sealed class RecordedJournalTests
     [Fact]
     public Task AJournalFromMongoDbIsRead() => ReadAsync("mongodb");
 
-    private static async Task ReadAsync(string product)
+    [Theory]
+    [InlineData("postgresql", null)]
+    [InlineData("postgresql", "0.7")]
+    [InlineData("mysql", null)]
+    [InlineData("mariadb", null)]
+    [InlineData("mongodb", null)]
+    public Task AJournalOfFormat5IsRead(string product, string? compatibility) =>
+        ReadAsync(product, format: 5, compatibility);
+
+    private static async Task ReadAsync(string product, int format = 4, string? compatibility = null)
     {
         using var recording =
-            await Recording.OpenAsync(format: 4, $"journal-{product}", empty => RecordAsync(empty, product));
-        await using var shops = ShopsOf(product);
+            await Recording.OpenAsync(format, $"journal-{product}", empty => RecordAsync(empty, product, format));
+        recording.SetCompatibility(compatibility);
+        await using var shops = ShopsOf(product, format);
         await shops.Target.StartFromAsync(recording);
         await using var sourcePort = SourcePortOf(shops);
         await sourcePort.ForwardAsync(serverPort: null);
@@ -43,7 +53,7 @@ public sealed class RecordedJournalTests
         await using var server = await recording.StartServerAsync();
         var pipelines = new ShopPipelines(server, shops);
         await pipelines.UntilPublishedAsync(Shop, "orders", id: 101);
-        await TopicEvents.UntilAsSavedAsync(server, recording);
+        await TopicEvents.UntilAsSavedAsync(server, recording, isMadeOfRows: format >= 5);
         await pipelines.UntilStateAsync(Shop, "paused");
         await pipelines.SendAsync($"PUT /pipelines/{Shop}/resume");
         await UntilLastOrderAsync(server, shops.CopyOf(Shop));
@@ -53,8 +63,9 @@ public sealed class RecordedJournalTests
         if (samples is not DocumentSamples)
             return;
 
-        // Today's program creates these tables, so they also have the column id, which the release leaves out.
-        foreach (var table in new[] { "imports", "samples" })
+        // Today's program creates these tables, so they also have the column id, which format 4 leaves out.
+        string[] newTables = format == 4 ? ["imports", "samples"] : [];
+        foreach (var table in newTables)
         {
             // The key quotes a string that looks like a number.
             const string Differs = "id IS NULL OR _id NOT IN (id::text, to_json(id)::text)";
@@ -68,9 +79,9 @@ public sealed class RecordedJournalTests
             await shops.CopyOf(Shop).ContentsAsync(withDdl: true));
     }
 
-    private static async Task RecordAsync(Recording recording, string product)
+    private static async Task RecordAsync(Recording recording, string product, int format)
     {
-        await using var shops = ShopsOf(product);
+        await using var shops = ShopsOf(product, format);
         foreach (var database in shops.Servers)
             await database.StartEmptyAsync();
         await using var sourcePort = SourcePortOf(shops);
@@ -145,13 +156,17 @@ public sealed class RecordedJournalTests
     private static Task UntilLastOrderAsync(MillraceServer server, TestDatabase copy) => Poll.Until(
         async () => await copy.LinesAsync("SELECT 1 FROM orders WHERE total > 1000") is [_], () => server.Errors);
 
-    private static Shops ShopsOf(string product) => product switch
+    private static Shops ShopsOf(string product, int format)
     {
-        "postgresql" => new RelationalShops(new DumpedPostgres(11_411)),
-        "mysql" => new RelationalShops(new RecordedMySql(product, 11_412)),
-        "mariadb" => new RelationalShops(new RecordedMySql(product, 11_413)),
-        _ => new MongoShops(new RecordedMongo(11_414), new DumpedPostgres(11_415), format: 4),
-    };
+        var ports = Shops.PortsOf(format);
+        return product switch
+        {
+            "postgresql" => new RelationalShops(new DumpedPostgres(ports + 11)),
+            "mysql" => new RelationalShops(new RecordedMySql(product, ports + 12)),
+            "mariadb" => new RelationalShops(new RecordedMySql(product, ports + 13)),
+            _ => new MongoShops(new RecordedMongo(ports + 14), new DumpedPostgres(ports + 15), format),
+        };
+    }
 
     /// <summary>The capture has a port of its own, which can be cut although the target is in the same server.
     /// </summary>

@@ -67,6 +67,16 @@ internal class RecordedPostgres(int port) : IRelationalServer
     public TestDatabase Database(string name) => new("postgresql", Server.Port, name,
         () => new NpgsqlConnection($"{Server.ConnectionString(name)};Options=-c role=app"));
 
+    /// <summary>Returns when the journals have all changes: a slot's confirmed position never passes its journal.
+    /// </summary>
+    public async Task UntilCapturedAsync(MillraceServer server)
+    {
+        var catalog = Database("postgres");
+        var end = Assert.Single(await catalog.LinesAsync("SELECT pg_current_wal_lsn()"));
+        var isConfirmed = $"SELECT bool_and(confirmed_flush_lsn >= '{end}') FROM pg_replication_slots";
+        await Poll.Until(async () => await catalog.LinesAsync(isConfirmed) is ["t"], () => server.Errors);
+    }
+
     public async ValueTask DisposeAsync()
     {
         await Port.DisposeAsync();

@@ -15,10 +15,16 @@ public sealed class RecordedStateTests
     [Fact]
     public Task PipelinesFromMongoDbContinue() => ContinueAsync("mongodb");
 
-    private static async Task ContinueAsync(string product)
+    [Theory]
+    [InlineData(null)]
+    [InlineData("0.7")]
+    public Task PipelinesOfFormat5Continue(string? compatibility) => ContinueAsync("mysql", format: 5, compatibility);
+
+    private static async Task ContinueAsync(string product, int format = 4, string? compatibility = null)
     {
-        using var recording = await Recording.OpenAsync(format: 4, product, empty => RecordAsync(empty, product));
-        await using var shops = Shops.Of(product, format: 4);
+        using var recording = await Recording.OpenAsync(format, product, empty => RecordAsync(empty, product, format));
+        recording.SetCompatibility(compatibility);
+        await using var shops = Shops.Of(product, format);
         foreach (var database in shops.Servers)
             await database.StartFromAsync(recording);
         ProvideDumpProgram(recording, shops);
@@ -26,14 +32,14 @@ public sealed class RecordedStateTests
         await new ShopStates(server, shops).ContinueAsync();
     }
 
-    private static async Task RecordAsync(Recording recording, string product)
+    private static async Task RecordAsync(Recording recording, string product, int format)
     {
-        await using var shops = Shops.Of(product, format: 4);
+        await using var shops = Shops.Of(product, format);
         foreach (var database in shops.Servers)
             await database.StartEmptyAsync();
         ProvideDumpProgram(recording, shops);
         await using var server = await recording.StartServerAsync();
-        await new ShopStates(server, shops).RecordAsync();
+        await new ShopStates(server, shops).RecordAsync(format);
         foreach (var database in shops.Servers)
             await database.SaveAsync(recording);
     }

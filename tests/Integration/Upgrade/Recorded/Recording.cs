@@ -7,7 +7,7 @@ namespace Millrace.Integration.Upgrade.Recorded;
 
 /// <summary>
 /// A temporary folder with what a release has stored, and with its databases as they were then. Format 3 is of release
-/// 0.3.0 (commit fb93baf1), and format 4 of release 0.5.0 (commit b40c0958).
+/// 0.3.0 (commit fb93baf1), format 4 of 0.5.0 (commit b40c0958), and format 5 of 0.6.0 (commit 27000118e).
 /// The archives never change. To record another release, add tests that open its format, and run them with
 /// <c>MILLRACE_RECORD_WITH=$(tools/build-release COMMIT)</c>.
 /// </summary>
@@ -43,6 +43,15 @@ internal sealed class Recording : IDisposable
     }
 
     public string PathOf(string name) => Path.Combine(_folder.FullName, name);
+
+    /// <summary>Gives the server this setting, unless it is null. A free port replaces any default SQL port.</summary>
+    public void SetCompatibility(string? value)
+    {
+        if (value is null)
+            return;
+        Variables.Add($"MILLRACE_COMPATIBILITY={value}");
+        Variables.Add($"MILLRACE_SQL_LISTENERS=127.0.0.1:{FreePort.Next()}");
+    }
 
     public async Task<MillraceServer> StartServerAsync(params string[] arguments)
     {

@@ -25,9 +25,9 @@ internal sealed class ShopStates(MillraceServer server, Shops shops)
     private bool IsRelational => shops is RelationalShops;
 
     /// <summary>Ends with the server's clean shutdown.</summary>
-    public async Task RecordAsync()
+    public async Task RecordAsync(int format)
     {
-        await Task.WhenAll(RecordPausedAsync(), RecordFailedAsync(), RecordRepairingAsync());
+        await Task.WhenAll(RecordPausedAsync(), RecordFailedAsync(), RecordRepairingAsync(format));
         await RecordCutOverAsync();
         if (IsRelational)
         {
@@ -98,14 +98,17 @@ internal sealed class ShopStates(MillraceServer server, Shops shops)
     }
 
     /// <summary>Two copies are pending: of an added table, and for a resync of the table orders.</summary>
-    private async Task RecordRepairingAsync()
+    private async Task RecordRepairingAsync(int format)
     {
         await _pipelines.CreateAsync(Repairing, options: """{"exclude": ["customers"]}""");
         await _pipelines.UntilStateAsync(Repairing, "following");
         await _pipelines.PauseAsync(Repairing);
         await MarkAsync(shops.CopyOf(Repairing));
         await _pipelines.SendAsync($"PATCH /pipelines/{Repairing}", new { include = (string[])["customers"] });
-        await _pipelines.UntilPublishedAsync(Repairing, "customers", id: 1);
+
+        // From format 5 on, a pause also stops the copies to the topics.
+        if (format < 5)
+            await _pipelines.UntilPublishedAsync(Repairing, "customers", id: 1);
         await _pipelines.SendAsync($"POST /pipelines/{Repairing}/resync?table=orders");
     }
 

@@ -14,10 +14,12 @@ internal abstract class Shops(IRecordedServer source, IRelationalServer target) 
 
     public IEnumerable<IRecordedServer> Servers => new[] { source, target }.Distinct();
 
-    /// <summary>The ports are in the archives: from 11301 on for format 3, and from 11401 on for format 4.</summary>
+    /// <summary>The ports are in the archives: from 11301 on for format 3, from 11401 on for 4, and so on.</summary>
+    public static int PortsOf(int format) => 11_000 + 100 * format;
+
     public static Shops Of(string product, int format)
     {
-        var ports = 11_000 + 100 * format;
+        var ports = PortsOf(format);
         return product switch
         {
             "postgresql" => new RelationalShops(new RecordedPostgres(ports + 1)),

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Confluent.Kafka;
 using Millrace.Integration.Restoring;
 using Millrace.Shared;
@@ -6,7 +7,7 @@ using Millrace.Shared;
 namespace Millrace.Integration.Upgrade.Recorded;
 
 /// <summary>Keeps what librdkafka has read from a release's topics, and compares this build's with it.</summary>
-internal static class TopicEvents
+internal static partial class TopicEvents
 {
     private const string Folder = "events";
 
@@ -25,15 +26,20 @@ internal static class TopicEvents
             File.WriteAllLines(recording.PathOf($"{Folder}/{topic}"), Read(server, topic));
     }
 
-    public static async Task UntilAsSavedAsync(MillraceServer server, Recording recording)
+    /// <param name="isMadeOfRows">
+    /// A journal of rows has no events, so <c>source.version</c> is that of the program which reads it.
+    /// </param>
+    public static async Task UntilAsSavedAsync(MillraceServer server, Recording recording, bool isMadeOfRows = false)
     {
         foreach (var (topic, saved) in Saved(recording))
         {
             List<string> found = [];
             await Poll.Until(() => (found = Read(server, topic)).Count >= saved.Length,
                 () => $"{topic} has {found.Count} of {saved.Length} records\n{server.Errors}");
-            Assert.Equal(saved, found);
+            Assert.Equal(saved.Select(Compared), found.Select(Compared));
         }
+
+        string Compared(string line) => isMadeOfRows ? SourceVersion().Replace(line, "") : line;
     }
 
     public static void AssertBeginAsSaved(MillraceServer server, Recording recording)
@@ -49,6 +55,9 @@ internal static class TopicEvents
 
         static string KeyOf(string line) => line.Split('\t')[0];
     }
+
+    [GeneratedRegex("""(?<="source":\{"version":")[^"]+""")]
+    private static partial Regex SourceVersion();
 
     private static IEnumerable<(string Topic, string[] Records)> Saved(Recording recording) =>
         Directory.GetFiles(recording.PathOf(Folder)).Select(file => (Path.GetFileName(file), File.ReadAllLines(file)));
