@@ -3,6 +3,38 @@ namespace Millrace.Base.Config;
 // The defaults that release 0.7.0 changed.
 public sealed partial record Compatibility
 {
+    /// <summary>
+    /// Whether tables get topics only on request. A stream then has its own, and other readers need --events.
+    /// </summary>
+    public bool WritesTopicsOnRequest => IsAtLeast(Release.V07);
+
+    /// <summary>Whether a new reader joins its database's capture whatever tables and masks they have.</summary>
+    public bool SharesOneCapture => IsAtLeast(Release.V07);
+
     /// <summary>Whether a server opens its SQL port on loopback without being asked.</summary>
     public bool OpensSqlPort => IsAtLeast(Release.V07);
+
+    /// <summary>Whether a new pipeline prints the hints that need no action only in a dry run.</summary>
+    public bool KeepsAdviceForDryRun => IsAtLeast(Release.V07);
+
+    /// <summary>Whether saving the rows takes the place of <see cref="StopsAtPossibleRestore"/>.</summary>
+    public bool SavesRowsAtPossibleRestore => IsAtLeast(Release.V07);
+
+    /// <summary>Whether saving the rows takes the place of <see cref="CopyStopsAtDroppedPartition"/>.</summary>
+    public bool SavesDroppedPartition => IsAtLeast(Release.V07);
+
+    /// <summary>Whether a SQL source has the option native_semantics unless its statement turns that off.</summary>
+    public bool HasNativeSemantics => IsAtLeast(Release.V07);
+
+    /// <summary>Whether a view that is imported for the first time has the option follow.</summary>
+    public bool FollowsImportedDefinitions => IsAtLeast(Release.V07);
+
+    /// <summary>Whether a statement that reads a materialized view fails rather than mix different moments.</summary>
+    public bool RequiresOneMoment => IsAtLeast(Release.V07);
+
+    /// <summary>Whether a view that is not materialized has the time zone that its reader has set.</summary>
+    public bool PlainViewsUseSessionZone => IsAtLeast(Release.V07);
+
+    /// <summary>Whether SHOW CREATE names an object's defaults even if they are the server's.</summary>
+    public bool ShowCreateNamesDefaults => IsAtLeast(Release.V07);
 }

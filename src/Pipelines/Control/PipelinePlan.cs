@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using Millrace.Connect;
+using Millrace.Connect.Config;
 
 namespace Millrace.Pipelines.Control;
 
@@ -34,6 +35,11 @@ public sealed record PipelinePlan(string Name, bool Exists)
     /// <summary>Whether a new pipeline continues from the position that its target has under its name.</summary>
     public bool ContinuesTarget { get; init; }
 
+    /// <summary>Whether a new capture writes the tables' topics as a plain connector does.</summary>
+    [JsonIgnore]
+    public bool CreatesDebeziumTopics => this is { SharedCapture: null, Connectors: [var capture, ..] }
+        && JournalProperties.HasTopics(capture) && !capture.ContainsKey(JournalProperties.Events.Name);
+
     /// <exception cref="ConnectorException">A finding is an error.</exception>
     internal void RequireNoError()
     {
@@ -50,6 +56,10 @@ public sealed record PipelineFinding(string Name, bool IsError, string Problem, 
     public IReadOnlyList<RemedyCommand>? Commands { get; init; }
 
     internal Remedy Remedy => new(Fix, Commands ?? []);
+
+    /// <summary>Whether it is a hint that nearly every PostgreSQL database gets, and that needs no action now.
+    /// </summary>
+    public bool IsOnlyAdvice() => !IsError && Name is ("key_is_identity" or "event_trigger");
 
     internal static PipelineFinding Of(Finding finding) =>
         new(finding.Name, finding.Severity != Severity.Hint, finding.Problem, finding.Cure)

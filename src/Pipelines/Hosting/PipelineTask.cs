@@ -43,7 +43,11 @@ internal sealed class PipelineTask : IConnectorTask
             IdleCheck = settings.IdleCheck,
         };
         _verdicts = new Verdicts(_run.Progress, config.Name, () => ConnectorConfig.Split(
-            host.Connectors.Properties(config.Name)?.GetValueOrDefault(Finding.AcceptedProperty) ?? ""));
+            host.Connectors.Properties(config.Name)?.GetValueOrDefault(Finding.AcceptedProperty) ?? ""))
+        {
+            WarnsOfExtraRows = !config.Compatibility.ExtraRowsAreAlwaysWrong
+                && settings is { VerifyEvery: null, Compare: null or CompareMode.Off },
+        };
         _steady = new SteadyComparison(host.Connectors, config, _run.Progress, _verdicts);
     }
 
@@ -51,20 +55,8 @@ internal sealed class PipelineTask : IConnectorTask
     {
         get
         {
-            var (isLoaded, report) = (_run.IsLoaded, _run.Progress.Report);
-            var state = report.Phase switch
-            {
-                RunPhase.Failed => "FAILED",
-                RunPhase.Retrying => "RESTARTING",
-                _ => "RUNNING",
-            };
-            return new TaskReport(0, state, report.Problem)
-            {
-                Failure = report.Phase == RunPhase.Failed ? report.Failure : null,
-                Written = report.Written,
-                Retries = report.Retries,
-                Detail = isLoaded ? _packed.Of(report) : null,
-            };
+            var isLoaded = _run.IsLoaded; // Read first, so that the report is not one from before the load.
+            return _packed.OfTask(_run.Progress.Report, isLoaded);
         }
     }
 

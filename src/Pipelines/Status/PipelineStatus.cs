@@ -21,6 +21,9 @@ public sealed record PipelineStatus(string Name, string State, string Source, st
     /// </summary>
     public bool IsHealthy { get; init; }
 
+    /// <summary>Whether a cutover has handed the target to the application. The state does not say that.</summary>
+    public bool IsCutOver { get; init; }
+
     /// <summary>The time since the target was last known to be current. Only older servers give null.</summary>
     public double? LagSeconds { get; init; }
 
@@ -55,6 +58,10 @@ public sealed record PipelineStatus(string Name, string State, string Source, st
     /// <summary>Whether its only target is the tables' topics.</summary>
     [JsonIgnore]
     public bool IsStream => Target == StreamScheme.Address;
+
+    /// <summary>Whether it is a stream that writes its topics itself, instead of its capture.</summary>
+    [JsonIgnore]
+    public bool HasOwnTopics { get; init; }
 
     /// <summary>After the first copy, the tables that are being read, whose rows the target may lack.</summary>
     public string? Snapshot { get; init; }

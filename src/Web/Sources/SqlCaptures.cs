@@ -65,11 +65,15 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
             var fed = FedSource.In(engine().Catalog.Current, source) ?? throw Versions.Closed();
             var capture = await connectors.ConfigForAsync(source.Connector, fed.Pipeline.Reader, cancellation);
             var session = await connectors.Plugins.SourceOf(capture).OpenCatalogAsync(capture, cancellation);
-            return new SourceDatabase(connectors, capture, session, fed, engine().Sources)
-            {
-                Brake = _brakes.GetValueOrDefault(source.Id),
-                End = EndOf(source.Connector),
-            };
+            return new SourceDatabase(session, MeetingOf(fed, capture));
+        });
+
+    public Task<ISourceRows> OpenRowsAsync(CatalogEntry source, CancellationToken cancellation) =>
+        TranslatedAsync<ISourceRows>(async () =>
+        {
+            var fed = FedSource.In(engine().Catalog.Current, source) ?? throw Versions.Closed();
+            var capture = await connectors.ConfigForAsync(source.Connector, fed.Pipeline.Reader, cancellation);
+            return new SourceRows(MeetingOf(fed, capture), connectors.Plugins.SourceOf(capture));
         });
 
     /// <inheritdoc cref="FeedSource"/>
@@ -133,7 +137,7 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
                     new SqlException(
                         SqlState.NotInPrerequisiteState, SourceOptions.Respell(it.Problem), cause: e)
                     {
-                        Hint = SourceOptions.Reword(it.Fix, source),
+                        Hint = SourceOptions.Reword(it.Fix, source).ReplaceLineEndings("; "),
                     },
                 UnauthorizedAccessException => new SqlException(SqlState.InsufficientPrivilege, e.Message, cause: e),
                 ConfigException => new SqlException(SqlState.InvalidParameter, e.Message, cause: e),
@@ -141,6 +145,13 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
             };
         }
     }
+
+    private SourceMeeting MeetingOf(FedSource source, ConnectorConfig capture) =>
+        new(connectors, capture, source, engine().Sources)
+        {
+            Brake = _brakes.GetValueOrDefault(source.Entry.Id),
+            End = EndOf(source.Entry.Connector),
+        };
 
     private LogEnd EndOf(string connector) => _ends.GetOrAdd(connector, _ => new LogEnd(connectors, connector));
 

@@ -21,14 +21,10 @@ public sealed partial class PageTests
     });
 
     [Fact]
-    public Task SinksWebhooks()
-    {
-        var port = FreePort.Next();
-        return FollowInPlayground("sinks/webhooks", new() { ["(8099"] = $"({port}", [":8099"] = $":{port}" });
-    }
+    public Task OperateTrace() => FollowInPlayground("operate/trace", []);
 
     [Fact]
-    public Task OperateTrace() => FollowInPlayground("operate/trace", []);
+    public Task OperateStatus() => FollowInPlayground("operate/status", []);
 
     [Fact]
     public Task OperateErase() => FollowInPlayground("operate/erase", []);
