@@ -158,7 +158,7 @@ internal sealed class CreateStatements(SessionContext session)
         var server = session.Engine.Host.Compatibility;
         var named = DefaultsOption.In(statement.Options);
         return named is null && replaced is not null ? entry with { Compatibility = replaced.Compatibility }
-            : entry.WithDefaults(named ?? Defaults ?? server, server);
+            : entry.WithDefaults(named ?? Defaults ?? session.FileDefaults ?? server, server);
     }
 
     /// <summary>An import can materialize a view that it has created before, which then counts as a new one.</summary>

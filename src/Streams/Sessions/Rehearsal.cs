@@ -1,3 +1,4 @@
+using Millrace.Base.Config;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Queries;
@@ -16,6 +17,9 @@ internal sealed class Rehearsal(SessionContext session, Catalog stored, Cancella
     public Catalog Stored { get; } = stored;
 
     public Catalog Catalog { get; private set; } = stored;
+
+    /// <inheritdoc cref="SessionContext.FileDefaults"/>
+    public Compatibility? FileDefaults { get => session.FileDefaults; set => session.FileDefaults = value; }
 
     /// <summary>Writes the statements of the stored objects.</summary>
     public CatalogScript Script => new(Stored, session.Engine.Host.Compatibility);

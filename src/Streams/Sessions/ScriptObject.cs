@@ -25,9 +25,6 @@ internal sealed partial record ScriptObject(string Kind, string Name, string Tex
     /// <summary>The defaults of a view of the catalog, which <see cref="Text"/> does not name.</summary>
     public Compatibility? Defaults { get; init; }
 
-    /// <summary>The statement that gives the object the same defaults on any server.</summary>
-    public string ExportedText => Defaults is null ? Text : DefaultsOption.AddedTo(Text, Defaults);
-
     /// <exception cref="SqlException">The statement declares nothing.</exception>
     public static ScriptObject Of(Statement statement, Catalog catalog)
     {

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Millrace.Base;
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Protocol;
@@ -41,6 +42,9 @@ internal sealed class SessionContext(SqlEngine engine, SqlCaller caller) : IDisp
     /// to the defaults of the views that it reads.
     /// </summary>
     public bool? RequiresOneMoment { get; set; }
+
+    /// <summary>The defaults of new views, as the file that is applied names them; null for the server's.</summary>
+    public Compatibility? FileDefaults { get; set; }
 
     public Permissions Permissions => field ??= new Permissions(this);
 

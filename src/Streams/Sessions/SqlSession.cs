@@ -44,6 +44,9 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
 
     internal bool? RequiresOneMoment { get => _session.RequiresOneMoment; set => _session.RequiresOneMoment = value; }
 
+    /// <inheritdoc cref="SessionContext.FileDefaults"/>
+    internal Compatibility? FileDefaults { get => _session.FileDefaults; set => _session.FileDefaults = value; }
+
     internal Compatibility ServerDefaults => _session.Engine.Host.Compatibility;
 
     /// <summary>Set while a transaction's queries must repeat their results.</summary>

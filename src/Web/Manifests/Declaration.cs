@@ -53,4 +53,8 @@ internal sealed record Declaration(Section Section, string Name, JsonObject Valu
 }
 
 /// <param name="Sections">Those that the file has. Only their objects can be deleted.</param>
-internal sealed record Manifest(IReadOnlyList<Section> Sections, IReadOnlyList<Declaration> Declarations);
+internal sealed record Manifest(IReadOnlyList<Section> Sections, IReadOnlyList<Declaration> Declarations)
+{
+    /// <summary>The value of <see cref="ManifestFormat.FileDefaults"/>; null if the file has none.</summary>
+    public string? Defaults { get; init; }
+}

@@ -22,8 +22,6 @@ internal sealed class DeclaredSources(ManifestScope scope) : ISectionControl
             [SourcePassword.Name] = "password",
         };
 
-    private static readonly Field Defaults = Of(nameof(PipelineOptions.Compatibility));
-
     private readonly PipelineFields _fields = new(scope);
 
     private Catalog Catalog => scope.Rehearsal.Catalog;

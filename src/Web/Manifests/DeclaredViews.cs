@@ -24,7 +24,9 @@ internal sealed partial class DeclaredViews(ManifestScope scope) : ISectionContr
         {
             var named = Numbered(found, _present.Keys);
             _present[(named.Kind, named.Name)] = named;
-            listed.Add(Describe(named with { Text = WithoutSecrets(named.ExportedText) }));
+            var described = Describe(named with { Text = WithoutSecrets(named.Text) });
+            described.Values[ManifestFormat.Defaults.Name] = named.Defaults?.Name;
+            listed.Add(described);
             if (named.Omitted is { } omitted)
                 scope.Warnings.Add($"the statement of {named.Kind} {named.Name} may lack {omitted}");
         }

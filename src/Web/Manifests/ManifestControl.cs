@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Millrace.Base.Config;
 using Millrace.Client;
 using Millrace.Connect;
 using Millrace.Connect.Config;
@@ -39,25 +40,15 @@ internal sealed partial class ManifestControl
         };
     }
 
-    public async Task<object> ExportAsync()
-    {
-        var file = new JsonObject();
-        var present = await ListAsync(ManifestFormat.Sections);
-        foreach (var same in present.Where(it => it.Owner is null).GroupBy(it => it.Section))
-        {
-            file[same.Key.Name] = same.Key == ManifestFormat.Views
-                ? Declaration.ArrayOf(same.Select(it => it.Text(ManifestFormat.Sql) ?? ""))
-                : Declaration.ObjectOf(same.Select(it => (it.Name, (JsonNode?)it.Export())));
-        }
-
-        return new { File = file, _scope.Warnings };
-    }
+    public async Task<object> ExportAsync() =>
+        new { File = ManifestExport.Of(await ListAsync(ManifestFormat.Sections)), _scope.Warnings };
 
     public async Task<ManifestPlan> PlanAsync(JsonObject json, bool deletes)
     {
         var file = Read(json);
         if (_errors.Count > 0)
             return new([], [], _errors);
+        _scope.Session.FileDefaults = _scope.Rehearsal.FileDefaults = Compatibility.Find(file.Defaults ?? "");
         var undeclared = new List<ManifestStep>();
         foreach (var change in ManifestDifference.Between(await ListAsync(file.Sections), file))
         {

@@ -43,12 +43,23 @@ internal static class ManifestDifference
             let known = byName.GetValueOrDefault((wanted.Kind, wanted.Name))
             let values = known is null ? [] : wanted.Section.Fields.SelectMany(it => Of(it, known, wanted)).ToList()
             where known is not { Owner: null } || values.Count > 0
-            select new ObjectChange(known is null ? StepAction.Create : StepAction.Change, wanted, known, values);
+            select known is null ? new ObjectChange(StepAction.Create, WithDefaults(wanted, file), Present: null, [])
+                : new ObjectChange(StepAction.Change, wanted, known, values);
         var deletions =
             from known in present.ExceptBy(file.Declarations.Select(it => (it.Kind, it.Name)), it => (it.Kind, it.Name))
             where known.Owner is null && file.Sections.Contains(known.Section)
             select new ObjectChange(StepAction.Delete, known, known, []);
         return [.. changes.OrderBy(RankOf), .. deletions.OrderBy(RankOf).Reverse()];
+    }
+
+    /// <summary>An object that exists keeps its defaults, so only a new one gets the file's.</summary>
+    private static Declaration WithDefaults(Declaration created, Manifest file)
+    {
+        if (file.Defaults is null || !created.Section.Fields.Contains(Defaults))
+            return created;
+        var values = created.Values.DeepClone().AsObject();
+        values[Defaults.Name] ??= file.Defaults;
+        return created with { Values = values };
     }
 
     /// <summary>A new pipeline or source may share a capture, which then can no longer be changed.</summary>

@@ -60,7 +60,15 @@ internal static class ManifestFormat
     public static readonly Field Cast = Of(nameof(PipelineOptions.Cast));
     public static readonly Field OrderBy = Of(nameof(PipelineOptions.OrderBy));
     public static readonly Field PartitionBy = Of(nameof(PipelineOptions.PartitionBy));
+    public static readonly Field Defaults = Of(nameof(PipelineOptions.Compatibility));
     public static readonly Field Adopt = Of(nameof(PipelineOptions.Adopt));
+
+    /// <summary>The one key of the file that is no section.</summary>
+    public static readonly Field FileDefaults = Defaults with
+    {
+        Description = "The release whose defaults the file's new pipelines, sources and views get, unless they name "
+            + "their own. Without it they get the server's.",
+    };
 
     public static readonly Field Partitions =
         new("partitions", FieldType.Number, "It can only grow.") { Range = (1, int.MaxValue) };

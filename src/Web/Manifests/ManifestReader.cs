@@ -20,9 +20,13 @@ public sealed class ManifestReader
     {
         var root = new FilePlace([]);
         var keys = file.Select(it => it.Key).Where(key => !IsExtension(key));
-        RequireKnown(root, keys, [.. ManifestFormat.Sections.Select(it => it.Name)]);
+        var defaults = ManifestFormat.FileDefaults;
+        RequireKnown(root, keys, [.. ManifestFormat.Sections.Select(it => it.Name), defaults.Name]);
         var sections = ManifestFormat.Sections.Where(it => file.ContainsKey(it.Name)).ToList();
-        Manifest = new(sections, [.. sections.SelectMany(it => Read(it, file[it.Name], root.Below(it.Name)))]);
+        Manifest = new(sections, [.. sections.SelectMany(it => Read(it, file[it.Name], root.Below(it.Name)))])
+        {
+            Defaults = (string?)ValueOf(defaults, file[defaults.Name], root.Below(defaults.Name)),
+        };
         foreach (var same in Manifest.Declarations.GroupBy(it => (it.Kind, it.Name)).Where(it => it.Count() > 1))
             Refuse(same.Last().Place, $"declares {Shown(same.Key.Name)} a second time; keep one of them");
     }

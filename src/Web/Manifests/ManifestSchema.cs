@@ -12,7 +12,8 @@ public static class ManifestSchema
         ["type"] = "object",
         ["additionalProperties"] = false,
         ["patternProperties"] = new JsonObject { [$"^{ManifestFormat.Extension}"] = true },
-        ["properties"] = Declaration.ObjectOf(ManifestFormat.Sections.Select(it => (it.Name, (JsonNode?)Of(it)))),
+        ["properties"] = Declaration.ObjectOf(ManifestFormat.Sections.Select(it => (it.Name, (JsonNode?)Of(it)))
+            .Prepend((ManifestFormat.FileDefaults.Name, Of(ManifestFormat.FileDefaults)))),
     };
 
     private static JsonObject Of(Section section) => section == ManifestFormat.Views

@@ -78,7 +78,7 @@ internal sealed class PipelineFields(ManifestScope scope)
     {
         var values = ValuesOf(stored.Definition);
         var defaults = scope.All.Plugins.Context.Compatibility.OfObject(stored.Definition.Compatibility);
-        values[Of(nameof(PipelineOptions.Compatibility)).Name] = defaults.Column.Name;
+        values[Defaults.Name] = defaults.Column.Name;
         foreach (var (key, policy) in ValuesOf(InEffect(stored)))
         {
             if (policy is JsonValue && values[key] is not null)
