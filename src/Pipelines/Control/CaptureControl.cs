@@ -108,6 +108,8 @@ internal sealed class CaptureControl(IConnectors connectors)
         if (request.EventTrigger == true && await scheme.CheckEventTriggerAsync(config, cancellation) is { } trigger)
             found.Add(trigger);
         RequireNoError(found);
+        if (connectors.Plugins.Context.Compatibility.OfObject(request.Compatibility).KeepsAdviceForDryRun)
+            found.RemoveAll(finding => PipelineFinding.Of(finding).IsOnlyAdvice());
         var identity = await new DatabaseIdentities(connectors, cancellation).OfAsync(config);
         var definition = new PipelineDefinition(KnownDatabase.Of(url) with { Identity = identity }, new(Address: ""))
         {
