@@ -24,7 +24,7 @@ public sealed class AgreementTests(Chromium chromium)
     {
         PrivatePostgres.Require();
         await using var postgres = await PrivatePostgres.StartAsync();
-        await using var server = _server = await MillraceServer.Start();
+        await using var server = _server = await MillraceServer.Start("--compatibility", "0.7");
         using var http = SecuredHttp.Client($"http://{server.Http}");
         await CreateObjectsAsync(postgres, http);
         _page = await chromium.OpenAsync($"http://{server.Http}/ui");
@@ -68,7 +68,7 @@ public sealed class AgreementTests(Chromium chromium)
         await postgres.SqlAsync("events", "CREATE TABLE e (id int PRIMARY KEY)");
         var url = $"postgresql://postgres@127.0.0.1:{postgres.Port}";
         Assert.Equal(0, (await RunAsync("replicate", $"{url}/shop", $"{url}/copy")).Code);
-        Assert.Equal(0, (await RunAsync("stream", $"{url}/events")).Code);
+        Assert.Equal(0, (await RunAsync("stream", $"{url}/events", "--name", "events")).Code);
         var (status, body) = await http.Send("POST /sql", $"""
             CREATE SOURCE shop FROM '{url}/shop' FOR ALL TABLES;
             CREATE SOURCE events FROM '{url}/events' FOR ALL TABLES;

@@ -12,7 +12,7 @@ public sealed partial record Compatibility
 
     public const string Variable = "MILLRACE_COMPATIBILITY";
 
-    /// <summary>The header in which a server's responses about pipelines give its setting to commands.</summary>
+    /// <summary>The header in which a server's responses about objects give its setting to commands.</summary>
     public const string Header = "Millrace-Compatibility";
 
     private static readonly Dictionary<string, string> SettingsOf03 = new()

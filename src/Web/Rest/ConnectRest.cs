@@ -32,7 +32,7 @@ internal static class ConnectRest
             if (path.StartsWithSegments("/connectors") || path.StartsWithSegments("/pipelines")
                 || path == "/findings" || path == "/status")
                 await connectors.HasReadStore.WaitAsync(context.RequestAborted);
-            if (path.StartsWithSegments("/pipelines"))
+            if (path.StartsWithSegments("/pipelines") || path == "/status")
                 context.Response.Headers[Compatibility.Header] = connectors.Plugins.Context.Compatibility.Name;
             await next(context);
         });

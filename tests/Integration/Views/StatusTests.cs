@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Integration.Commands;
 using Millrace.Integration.Connect;
+using Millrace.Integration.Pipelines;
 using Millrace.Integration.Sinks.Jdbc;
 using Millrace.Shared;
 
@@ -144,7 +145,12 @@ public sealed class StatusTests
     {
         await InProcess.Run("no row\n", "produce", "events.public.clicks", "-b", _server.Bootstrap);
         await Poll.Until(async () => (await TryAsync("status", "loader")).Code == 1, () => _server.Errors);
-        string[] outputs = [await RunAsync(1, "status"), await RunAsync(1, "doctor", "-b", _server.Bootstrap)];
+        string[] doctor = ["doctor", "-b", _server.Bootstrap, "--http", _server.Http];
+        string[] outputs =
+        [
+            await RunAsync(1, "status"), await PipelineCommands.RunAsync(0, doctor),
+            await PipelineCommands.RunWithAsync("MILLRACE_COMPATIBILITY=0.7", 1, doctor),
+        ];
         foreach (var output in outputs)
         {
             Assert.Contains("Connector loader has failed", output);

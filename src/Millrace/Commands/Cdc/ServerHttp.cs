@@ -90,6 +90,11 @@ internal static class ServerHttp
     /// for the default cluster, because another server may have objects of the same names.
     /// </summary>
     public static async Task<JsonNode?> TryGetAsync(
+        ParseResult result, string path, string bootstrap, CancellationToken cancelled) =>
+        (await TryAskAsync(result, path, bootstrap, cancelled))?.Json;
+
+    /// <inheritdoc cref="TryGetAsync"/>
+    public static async Task<ServerResponse?> TryAskAsync(
         ParseResult result, string path, string bootstrap, CancellationToken cancelled)
     {
         try
@@ -100,7 +105,10 @@ internal static class ServerHttp
                 return null;
             using var client = Client(result);
             client.Timeout = TimeSpan.FromSeconds(isGiven ? 10 : 3);
-            return JsonNode.Parse(await client.GetStringAsync(path, cancelled));
+            using var response = (await client.GetAsync(path, cancelled)).EnsureSuccessStatusCode();
+            var setting = response.Headers.TryGetValues(Compatibility.Header, out var names) ? names.First() : "";
+            var body = await response.Content.ReadAsStringAsync(cancelled);
+            return new ServerResponse(JsonNode.Parse(body), Compatibility.Find(setting));
         }
         catch (Exception e) when (e is HttpRequestException or JsonException or UsageException
             || (e is OperationCanceledException && !cancelled.IsCancellationRequested))
@@ -204,3 +212,6 @@ internal static class ServerHttp
         }
     }
 }
+
+/// <param name="Setting">The server's compatibility; null if the response does not give it.</param>
+internal sealed record ServerResponse(JsonNode? Json, Compatibility? Setting);

@@ -37,7 +37,7 @@ internal static class DoctorCommand
 
             List<Finding> findings = [.. await run.Cluster.CheckAsync(looksBack: true, run.Cancelled)];
             var results = await ObjectChecks.RunAsync(run);
-            findings.AddRange(results ?? []);
+            findings.AddRange(results?.Findings ?? []);
             var context = ConnectorContext.OfCommand with { OwnRegistry = _ => run.Cluster.Schemas.Own!() };
             foreach (var given in run.Get(connectors) ?? [])
             {
@@ -49,6 +49,7 @@ internal static class DoctorCommand
             }
 
             var errors = findings.Count(finding => finding.Severity != Severity.Hint);
+            var fails = errors > (results?.Tolerated ?? 0);
             run.Answer.Show(findings, text =>
             {
                 FindingText.Write(text, findings);
@@ -56,13 +57,16 @@ internal static class DoctorCommand
                 text.WriteLine(errors > 0 ? $"{errors} to fix."
                     : skipped > 0 ? $"No fault was found, but {skipped} of the checks could not be made."
                     : "Nothing is broken.");
+                if (errors > 0 && !fails)
+                    text.WriteLine("No result is wrong, so the exit code is 0. With compatibility=0.7 it is 1, as "
+                        + "that of 'millrace status' is.");
                 if (errors == 0 && run.Get(connectors) is null or [])
                     text.WriteLine("To check a connector's database too, give --connector FILE.");
                 if (results is null)
                     text.WriteLine("Pipelines, views and connectors were not checked: give the HTTP port of a server "
                         + "of release 0.7.0 or later with --http.");
             });
-            return errors == 0 ? ExitCode.Success : ExitCode.Failure;
+            return fails ? ExitCode.Failure : ExitCode.Success;
         });
     }
 }
