@@ -17,13 +17,8 @@ internal static class ObjectDefaults
     /// <summary>For the rows of release 0.7.0 and later, which an object never takes from its server.</summary>
     public static Compatibility OwnDefaults(this CatalogEntry entry) => entry.DefaultsOn(Compatibility.Current);
 
-    /// <summary>An object without a stored column follows a server with older defaults, so there it stores 0.6 too.
-    /// </summary>
-    public static CatalogEntry WithDefaults(this CatalogEntry entry, Compatibility defaults, Compatibility server)
-    {
-        var isImplied = server.OfObject(stored: null).Column == defaults.Column;
-        return entry with { Compatibility = defaults.StoredName ?? (isImplied ? null : defaults.Column.Name) };
-    }
+    public static CatalogEntry WithDefaults(this CatalogEntry entry, Compatibility defaults, Compatibility server) =>
+        entry with { Compatibility = server.NameToStore(defaults.Column.Name) };
 
     /// <summary>What SHOW CREATE must add to the object's statement; null for nothing.</summary>
     public static Compatibility? ShownDefaults(this CatalogEntry entry, Compatibility server)
