@@ -294,7 +294,8 @@ public sealed class SourceAccidentTests(PipelineServers servers) : IClassFixture
 
         await _pipeline.UntilEqualAsync(withDdl: false);
         await _pipeline.UntilStatusAsync("public.accounts has replaced 1 row");
-        var saved = await (await servers.MillraceAsync()).RunAsync(0, "consume", $"{_name}-millrace-removed", "--exit");
+        var saved = await PipelineCommands.RunAsync(0, "consume", $"{_name}-millrace-removed", "--exit",
+            "--bootstrap", (await servers.MillraceAsync()).Bootstrap);
         Assert.Equal(["e71", "e72"], Regex.Matches(saved, @"(?<="")e\d+").Select(it => it.Value).Order());
     }
 
