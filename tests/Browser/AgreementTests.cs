@@ -31,7 +31,7 @@ public sealed class AgreementTests(Chromium chromium)
         await Expect(_page.GetByText("Write rate")).ToBeVisibleAsync();
         await AwaitAgreementAsync();
 
-        await http.Send("POST /topics/junk/records", """{"value":"no row"}""");
+        await ChildProcess.Run("no row\n", MillraceServer.Program, "produce", "junk", "-b", server.Bootstrap);
         await AwaitAgreementAsync("connector loader");
 
         await postgres.SqlAsync("shop", "UPDATE t SET v = 0");
@@ -73,10 +73,10 @@ public sealed class AgreementTests(Chromium chromium)
             CREATE SOURCE shop FROM '{url}/shop' FOR ALL TABLES;
             CREATE SOURCE events FROM '{url}/events' FOR ALL TABLES;
             CREATE MATERIALIZED VIEW parts AS SELECT id, 100 / v AS part FROM t;
-            CREATE MATERIALIZED VIEW counted AS SELECT count(*) FROM e;
-            CREATE STREAM junk (id int)
+            CREATE MATERIALIZED VIEW counted AS SELECT count(*) FROM e
             """);
         Assert.True(status == HttpStatusCode.OK, body);
+        await ChildProcess.Run("", MillraceServer.Program, "topic", "create", "junk", "-b", _server.Bootstrap);
         (status, body) = await http.Send("PUT /connectors/loader/config", JsonSerializer.Serialize(
             new Dictionary<string, string>
             {

@@ -126,14 +126,13 @@ public sealed partial class DatabaseSourceTests(Servers servers) : IAsyncLifetim
         await Poll.Until(async () => (await _sql.RunAsync("TABLE parts")).Count == 0, () => _server.Errors);
         await _sql.RunAsync("FLUSH");
         await CompareAsync("SELECT max(state) FROM tasks", "TABLE latest");
-        await _sql.FailsAsync($"VERIFY SOURCE {_name}");
-        Assert.Contains("tasks: the source does not capture twice", _sql.Notices, Ordinal);
+        await _sql.RunAsync($"VERIFY SOURCE {_name}");
 
         await _postgres.RunAsync("DROP TABLE prices");
         await _sql.RunAsync($"ALTER SOURCE {_name} REFRESH");
         await _sql.RunAsync("TABLE v");
         Assert.Contains("the database no longer has table public.prices", _sql.Notices, Ordinal);
-        Assert.Contains("in 2 table(s)", await _sql.FailsAsync($"VERIFY SOURCE {_name}"), Ordinal);
+        Assert.Contains("in 1 table(s)", await _sql.FailsAsync($"VERIFY SOURCE {_name}"), Ordinal);
         await _sql.RunAsync($"DROP SOURCE {_name} CASCADE");
     }
 

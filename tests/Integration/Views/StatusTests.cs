@@ -47,7 +47,7 @@ public sealed class StatusTests
 
         await database.ScriptAsync("SET sql_log_bin = 0; UPDATE t SET name = 'rum' WHERE id = 2");
         Assert.Contains("only in the database: (2, rum, ***, NULL, NULL)", await RunAsync(1, "verify", "shop"));
-        Assert.Contains("ALTER SOURCE shop RESYNC", await RunAsync(1, "status", "names"));
+        Assert.Contains("ALTER SOURCE \"shop\" RESYNC", await RunAsync(1, "status", "names"));
         Assert.Contains("view names: not compared", await RunAsync(1, "verify", "names"));
 
         await SqlAsync("ALTER SOURCE shop RESYNC; FLUSH");
@@ -142,7 +142,7 @@ public sealed class StatusTests
 
     private async Task AFailedSinkFailsStatusAndDoctorAsync()
     {
-        await InProcess.Run("no row\n", "produce", "events.public.clicks", "-b", _server.Bootstrap);
+        await InProcess.Run("key:no row\n", "produce", "events.public.clicks", "-k", ":", "-b", _server.Bootstrap);
         await Poll.Until(async () => (await TryAsync("status", "loader")).Code == 1, () => _server.Errors);
         string[] outputs = [await RunAsync(1, "status"), await RunAsync(1, "doctor", "-b", _server.Bootstrap)];
         foreach (var output in outputs)
