@@ -59,7 +59,7 @@ internal sealed class OppositePipelines(IConnectors connectors, PipelineDefiniti
         && _states.ReportsOf(pipeline.Name).Run is { CutoverId: null, IsCutoverStored: false };
 
     /// <summary>
-    /// Schemas are ignored, because MySQL's are its databases. A pipeline that has just started names no tables yet.
+    /// Schemas are ignored, because they differ between products. A pipeline that has just started names no tables yet.
     /// </summary>
     private static bool Reads(StoredPipeline pipeline, IReadOnlyList<SurveyedTable> tables) =>
         pipeline.Status.Tables.Count == 0 || pipeline.Status.Tables.Select(it => it.Name.Split('.')[^1])

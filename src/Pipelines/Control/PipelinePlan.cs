@@ -57,7 +57,7 @@ public sealed record PipelineFinding(string Name, bool IsError, string Problem, 
 
     internal Remedy Remedy => new(Fix, Commands ?? []);
 
-    /// <summary>Whether it is a hint that nearly every PostgreSQL database gets, and that needs no action now.
+    /// <summary>Whether it is a hint that nearly every source of its product gets, and that needs no action now.
     /// </summary>
     public bool IsOnlyAdvice() => !IsError && Name is ("key_is_identity" or "event_trigger");
 
