@@ -91,10 +91,10 @@ internal sealed class DropStatements(SessionContext session)
         var user = catalog.Entries.Values.FirstOrDefault(other => other.Name != entry.Name && other.Input != entry.Name
             && (other.Capture?.Connector ?? catalog.RelationOf(other).Connector()?.Name) == entry.Connector);
         if (user is not null && !await session.Permissions.MayDescribeAsync(user, catalog, cancellation))
-            session.Inform($"connector {entry.Connector} continues, because another object reads its topics");
+            session.Inform($"connector {entry.Connector} continues, because another object uses it");
         else if (user is not null)
-            session.Inform($"connector {entry.Connector} continues, because \"{user.Name}\" reads its topics");
+            session.Inform($"connector {entry.Connector} continues, because \"{user.Name}\" uses it");
         else if (await connectors.ReleaseCaptureAsync(entry.Connector) is { } sink)
-            session.Inform($"connector {entry.Connector} continues, because {sink} reads its topics");
+            session.Inform($"connector {entry.Connector} continues, because {sink} uses it");
     }
 }
