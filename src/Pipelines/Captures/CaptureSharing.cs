@@ -1,4 +1,3 @@
-using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Pipelines.Definitions;

@@ -17,6 +17,9 @@ internal sealed class CaptureProbe(IConnectors connectors, ConnectorConfig sourc
 
     private static readonly ExponentialBackoff Pauses = new(FirstMs: 2, MaxMs: 200);
 
+    /// <summary>A stream whose own topics are awaited in the place of the connector's; null for none.</summary>
+    public string? Stream { get; init; }
+
     /// <summary>Whether the connector follows a database's log, which the other members need.</summary>
     public bool ReadsLog => connectors.Plugins.Of(source.Given) is ICapturePlugin
         && source.All.GetValueOrDefault(SnapshotProperties.Mode) != "initial_only";
@@ -33,20 +36,23 @@ internal sealed class CaptureProbe(IConnectors connectors, ConnectorConfig sourc
     public async Task<string?> AwaitAsync(
         Func<string, bool> covers, JournalPosition? journaled, Action<string> report, CancellationToken cancellation)
     {
-        if (JournalProperties.HasJournal(source.Given) && !source[JournalProperties.WritesTopics])
+        if (Stream is null && JournalProperties.HasJournal(source.Given) && !source[JournalProperties.WritesTopics])
             return $"connector {source.Name} writes no topics";
         var waiting = Stopwatch.StartNew();
         var (progress, progressAt) = ("", TimeSpan.Zero);
         var (hasReported, hasRows) = (false, false);
         for (var attempt = 0; ; attempt++)
         {
-            var state = connectors.States.FirstOrDefault(it => it.Name == source.Name);
-            if (state is null || !CaptureWait.ContinuesByItself(state.State))
-                return $"connector {source.Name} is {state?.State ?? "MISSING"}";
+            var (state, writer) = (StateOf(source.Name), StateOf(Stream ?? source.Name));
+            if (Array.Find([state, writer], it => !CaptureWait.ContinuesByItself(it.State)) is { } stopped)
+                return $"connector {stopped.Name} is {stopped.State}";
             var capture = CaptureReport.Of(state);
-            if (capture.Topics is { Phase: RunPhase.Failed })
-                return $"connector {source.Name} has stopped writing its topics";
-            if (!hasRows && await WrittenAsync(state, journaled) is { } stored)
+            var topics = Stream is null ? capture.Topics : RunReport.Of(writer);
+            var reached = Stream is null ? state.Reached
+                : topics is { Phase: RunPhase.Following } ? topics.Position?.Source : null;
+            if (topics is { Phase: RunPhase.Failed })
+                return $"connector {writer.Name} has stopped writing its topics";
+            if (!hasRows && await WrittenAsync(reached is null ? null : topics, journaled) is { } stored)
             {
                 var queue = SnapshotQueue.FromJson(stored["incremental_snapshot"] as JsonObject);
                 if (queue is { IsPaused: true, Tables.Count: > 0 })
@@ -56,36 +62,41 @@ internal sealed class CaptureProbe(IConnectors connectors, ConnectorConfig sourc
                 if (hasRows && covers(stored.ToJsonString()))
                     return null;
             }
-            if (hasRows && state.Reached is { } reached && covers(reached))
+            if (hasRows && reached is not null && covers(reached))
                 return null;
-            if ($"{state.Reached} {state.Snapshot} {state.Changes} {capture.CopySteps}" is var now && now != progress)
+            var now = $"{reached} {state.Snapshot} {state.Changes} {capture.CopySteps} {topics?.Written}";
+            if (now != progress)
                 (progress, progressAt) = (now, waiting.Elapsed);
             if (waiting.Elapsed - progressAt > StallTimeout)
-                return $"connector {source.Name} has made no progress for {StallTimeout.TotalSeconds} seconds";
+                return $"connector {writer.Name} has made no progress for {StallTimeout.TotalSeconds} seconds";
             if (!hasReported && waiting.Elapsed > ReportAfter)
-                report($"waiting for connector {source.Name} to "
+                report($"waiting for connector {writer.Name} to "
                     + (state.Snapshot is null ? "reach the end of the log" : $"end its snapshot ({state.Snapshot})"));
             hasReported = waiting.Elapsed > ReportAfter;
             await AwaitMoveAsync(state, Pauses.Delay(attempt), cancellation);
         }
     }
 
+    private ConnectorReport StateOf(string connector) =>
+        connectors.States.FirstOrDefault(it => it.Name == connector) ?? new(connector, "MISSING", Trace: null);
+
     /// <summary>After a copy, the topics have a position only with the journal's next mark.</summary>
     private async Task AwaitMoveAsync(ConnectorReport state, TimeSpan limit, CancellationToken cancellation)
     {
         var pause = Task.Delay(limit, cancellation);
         await await Task.WhenAny(state.Moved ?? pause, pause);
-        if (state.Moved is { IsCompleted: false })
+        if (state.Moved is { IsCompleted: false } || Stream is not null)
             log.RequestMark();
     }
 
     /// <summary>The position that the topics have, with its snapshots; null if that is not known yet.</summary>
+    /// <param name="topics">The report of their run; null while they have reached no position.</param>
     /// <param name="journaled">The topics must pass it, because a signal does not move the source's position.</param>
-    private async Task<JsonObject?> WrittenAsync(ConnectorReport state, JournalPosition? journaled)
+    private async Task<JsonObject?> WrittenAsync(RunReport? topics, JournalPosition? journaled)
     {
         if (!JournalProperties.HasJournal(source.Given))
             return (await connectors.OffsetsAsync(source.Name)).Value is [{ Offset: var stored }] ? stored : null;
-        if (state.Reached is null || CaptureReport.Of(state).Topics is not { Position: { } at } topics)
+        if (topics is not { Position: { } at })
             return null;
         var isBehind = (at.Journal == journaled?.Journal && at.Offset < journaled.Offset)
             || RepairRequest.AllOf(source.Given).Exists(request => request.Id > topics.RepairId);

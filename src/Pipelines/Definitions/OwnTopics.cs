@@ -22,12 +22,25 @@ internal sealed record OwnTopics(string Stream, string CapturePrefix, PipelineDe
         [TopicOptions.PartitionsProperty] = $"{Definition.Partitions ?? 1}",
     };
 
+    /// <summary>The properties in which a capture that would write these topics differs from the stream's.</summary>
+    public Dictionary<string, string> OfWriter => new(Form)
+    {
+        [CaptureProperties.Name] = Stream,
+        [CaptureProperties.TopicPrefix] = Stream,
+        [JournalProperties.WritesTopics.Name] = "true",
+        [KafkaProperties.OffsetStorageTopic] = CheckpointsOf(Stream),
+    };
+
     /// <summary>The topic that has a stream's position, in the transactions of its events.</summary>
     public static string CheckpointsOf(string stream) => $"{stream}-checkpoints";
 
     /// <param name="sink">Null for a connector that does not exist.</param>
     public static bool AreOf(IReadOnlyDictionary<string, string>? sink) =>
         sink?.GetValueOrDefault(PipelineSettings.TopicsProperty) == TopicOptions.Own;
+
+    /// <summary>The capture of a stream with its own topics; null for any other connector.</summary>
+    public static string? CaptureOf(IReadOnlyDictionary<string, string>? sink) =>
+        AreOf(sink) ? sink?.GetValueOrDefault(PipelineSettings.CaptureProperty) : null;
 
     /// <summary>Returns null unless the sink is that of a stream with its own topics.</summary>
     public static OwnTopics? Of(
@@ -46,12 +59,5 @@ internal sealed record OwnTopics(string Stream, string CapturePrefix, PipelineDe
     /// <summary>The configuration of a capture that would write these topics, with the rights of the stream's owner.
     /// It does not reach the journal.</summary>
     /// <param name="capture">As the stream sees it.</param>
-    public ConnectorConfig WriterOf(ConnectorConfig capture, ConnectorConfig sink) => capture.AsOwnerOf(sink,
-        new Dictionary<string, string>(Form)
-        {
-            [CaptureProperties.Name] = Stream,
-            [CaptureProperties.TopicPrefix] = Stream,
-            [JournalProperties.WritesTopics.Name] = "true",
-            [KafkaProperties.OffsetStorageTopic] = CheckpointsOf(Stream),
-        });
+    public ConnectorConfig WriterOf(ConnectorConfig capture, ConnectorConfig sink) => capture.AsOwnerOf(sink, OfWriter);
 }

@@ -216,7 +216,7 @@ public abstract record PipelineOptions
     public long? MaxSnapshotAgeMs { get; init; }
 
     [Option(11, "When the source's log lacks changes: stop, which is the default, copy the tables again, or copy "
-        + "them unless PostgreSQL has restarted, and so may have been restored.",
+        + "them unless the source has restarted, and so may have been restored.",
         Choices = $"{Stop}|{Resync}|{SnapshotProperties.CautiousResync}",
         Label = "When the source has lost its log", Example = "stop or resync", InSql = true,
         CaptureProperty = "gap.policy", Subject = OptionSubject.Checks)]

@@ -38,8 +38,12 @@ internal sealed class SqlCaptures(IConnectors connectors, Func<SqlEngine> engine
             return new SourceDelay($"connector {connector} is {state}");
         try
         {
-            var capture = await connectors.ConfigAsync(connector, cancellation);
-            var probe = new CaptureProbe(connectors, capture, EndOf(connector));
+            var name = OwnTopics.CaptureOf(connectors.Properties(connector)) ?? connector;
+            var capture = await connectors.ConfigAsync(name, cancellation);
+            var probe = new CaptureProbe(connectors, capture, EndOf(name))
+            {
+                Stream = name == connector ? null : connector,
+            };
             return probe.ReadsLog && await probe.AwaitAsync(report, cancellation) is { } cause
                 ? new SourceDelay(cause) : null;
         }

@@ -1,6 +1,5 @@
 using Millrace.Connect;
 using Millrace.Connect.Runtime;
-using Millrace.Pipelines.Status;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;

@@ -9,7 +9,6 @@ using Millrace.Core.Authorization;
 using Millrace.Core.Model;
 using Millrace.Pipelines.Explaining;
 using Millrace.Streams.Catalogs;
-using Millrace.Streams.Planning;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
 using Millrace.Streams.State;
@@ -83,8 +82,8 @@ public sealed class SqlHosting(
                     Advertised = (node.Listeners.FirstOrDefault(it => !it.IsProtected) ?? node.Listeners[0]).Advertised,
                     Models = new ModelClient(Context.Http, new SqlSecrets(settings.Providers).TextOf),
                     Registry = new(settings.Registry, Context.OwnRegistry is { } open ? () => open(null) : null),
-                    SourceOf = SourceOf,
-                    ConnectorOf = ConnectorOf,
+                    SourceOf = new TopicWriters(connectors).SourceOf,
+                    ConnectorOf = new TopicWriters(connectors).ConnectorOf,
                     Compatibility = Context.Compatibility,
                     Captures = Captures,
                     ReadSecret = new SqlSecrets(settings.Providers).Find,
@@ -211,30 +210,6 @@ public sealed class SqlHosting(
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private List<SqlObject> ReadObjects() => new SqlObjects(connectors, Engine).All();
-
-    /// <summary>Of connectors that share a prefix, one counts only if they all encode values alike.</summary>
-    private TopicSource? SourceOf(string topic)
-    {
-        var sources = connectors.States.Where(report => report.Type == ConnectorType.Source).ToList();
-        if (sources.Find(report => report.ActiveTopics.Contains(topic)) is { } writer)
-            return Describe(writer) with { ListsTopic = true };
-        var candidates = sources.Select(Describe).Where(HasPrefix).OrderByDescending(source => source.IsRunning);
-        return candidates.DistinctBy(source => source.Modes).ToList() is [var only] ? only : null;
-
-        bool HasPrefix(TopicSource source) => new NearbySource(source.Name, source.Properties).Writes(topic);
-    }
-
-    private TopicSource? ConnectorOf(string name) =>
-        connectors.States.Where(report => report.Name == name).Select(Describe).FirstOrDefault();
-
-    private TopicSource Describe(ConnectorReport report) =>
-        new(report.Name, connectors.Properties(report.Name) ?? new Dictionary<string, string>(), report.State)
-        {
-            LagSeconds = report.LagSeconds ?? 0,
-            Snapshot = report.Snapshot,
-            LacksPosition = report.Reached is null,
-            FindingOf = topic => SqlCaptures.FindingOf(report, topic),
-        };
 
     private ClientSettings ClientOf(KafkaPrincipal? principal, IPAddress? from) =>
         new($"{node.InProcessAddress}", node.ClientPropertiesOf(principal, from)) { ClientId = "millrace-sql" };

@@ -178,6 +178,26 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
     }
 
     [Fact]
+    public async Task SqlKnowsThatAStreamWritesItsTopics()
+    {
+        await StartAsync("0.7");
+        await StreamAsync();
+        await using var sql = await SqlOverPort.OpenAsync(_sqlPort);
+        var topic = $"topic = '{Stream}.public.orders'";
+
+        Assert.Contains("lacks the migrations", await sql.FailsAsync(
+            $"CREATE TABLE rows (id int PRIMARY KEY) WITH ({topic}, format = 'debezium-json')"));
+        await sql.RunAsync($"CREATE STREAM changes (op text) WITH ({topic}, format = 'json')");
+        await _source.RunAsync("INSERT INTO orders VALUES (3, 1, 3.30)");
+        Assert.Equal(["3"], await SqlAsync("SELECT count(*) FROM changes"));
+
+        Assert.Contains("in SQL reads the topics", await _server.RunAsync(1, "pipeline", "delete", Stream));
+        await _server.RunAsync(0, "pipeline", "pause", Stream);
+        await sql.RunAsync("SELECT count(*) FROM changes");
+        Assert.Contains($"connector {Stream} is ", sql.Notices);
+    }
+
+    [Fact]
     public async Task ACommandThatCannotShareSaysWhy()
     {
         await StartAsync("0.7");
