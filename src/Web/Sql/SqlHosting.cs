@@ -9,6 +9,7 @@ using Millrace.Core.Authorization;
 using Millrace.Core.Model;
 using Millrace.Pipelines.Explaining;
 using Millrace.Streams.Catalogs;
+using Millrace.Streams.Planning;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
 using Millrace.Streams.State;
