@@ -17,7 +17,7 @@ public sealed partial record Compatibility
     /// <summary>Whether a new pipeline prints the hints that need no action only in a dry run.</summary>
     public bool KeepsAdviceForDryRun => IsAtLeast(Release.V07);
 
-    /// <summary>Whether <c>doctor</c> exits with 1 for an object's problem that is no wrong result.</summary>
+    /// <summary>Whether <c>doctor</c> gives scripts an error for an object's problem that is no wrong result.</summary>
     public bool DoctorFailsForStoppedObjects => IsAtLeast(Release.V07);
 
     /// <summary>Whether saving the rows takes the place of <see cref="StopsAtPossibleRestore"/>.</summary>

@@ -68,7 +68,7 @@ internal sealed partial class PipelineChange
     private void EndTopics(ConnectorDraft capture)
     {
         _wanted = _wanted with { Topics = TopicOptions.None, Events = null, Partitions = null };
-        if (Before.Served.All(it => it.Key == Reader))
-            capture.Set(TopicOptions.OfNoTopics);
+        if (Before.Served.All(it => it.Key == Reader) && capture.Set(TopicOptions.OfNoTopics))
+            _changes.Add("the tables' topics stay, but get no more changes");
     }
 }

@@ -134,11 +134,13 @@ public sealed class PipelineControl(IConnectors connectors)
         if (keepsCapture || stored.Capture.Count == 0 || stored.OtherReader is not null)
         {
             if (!keepsCapture && EndingWriterOf(stored) is { } writer)
-                await RequireNoReaderAsync(name, CaptureControl.PlainSinksOf(connectors, writer), writer, cancellation);
+                await RequireNoReaderAsync(name, writer, endsTopics: true, cancellation);
             await removal.DeleteReaderAsync(name, capture, stored.Version);
             return removal.Outcome;
         }
-        await RequireNoReaderAsync(name, CaptureControl.SinksOf(connectors, capture), capture, cancellation);
+        if (stored.Status.HasOwnTopics)
+            await RequireNoReaderAsync(name, writer: name, endsTopics: true, cancellation);
+        await RequireNoReaderAsync(name, capture, endsTopics: false, cancellation);
         await removal.DeleteCaptureAsync(await connectors.ConfigAsync(capture, cancellation), name, stored.Version);
         return removal.Outcome;
     }
@@ -148,15 +150,20 @@ public sealed class PipelineControl(IConnectors connectors)
         : stored.Capture.Count > 0 && JournalProperties.HasTopics(stored.Capture)
             && stored.Record.Served.Select(it => it.Key).SequenceEqual([stored.Name]) ? stored.Status.Capture : null;
 
+    /// <param name="endsTopics">Whether the writer's topics get no more changes even if the capture stays.</param>
     private async Task RequireNoReaderAsync(
-        string name, IEnumerable<string> sinks, string writer, CancellationToken cancellation)
+        string name, string writer, bool endsTopics, CancellationToken cancellation)
     {
+        var sinks = endsTopics ? CaptureControl.PlainSinksOf(connectors, writer)
+            : CaptureControl.SinksOf(connectors, writer);
+        var keep = endsTopics ? "give --keep-capture to keep the topics, which then get no more changes"
+            : "give --keep-capture";
         if (sinks.FirstOrDefault(sink => sink != name) is { } reader)
             throw new PipelineException(RefusalKind.Conflict, $"connector {reader} reads the topics of {name}",
-                "delete that connector first, or give --keep-capture");
+                $"delete that connector first, or {keep}");
         if (SqlReaderOf is not null && await SqlReaderOf(writer, cancellation) is { } relation)
             throw new PipelineException(RefusalKind.Conflict, $"\"{relation}\" in SQL reads the topics of {name}",
-                "drop it first, or give --keep-capture");
+                $"drop it first, or {keep}");
     }
 
     /// <summary>Copies the tables of a source in SQL again.</summary>

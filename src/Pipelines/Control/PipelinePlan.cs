@@ -40,6 +40,9 @@ public sealed record PipelinePlan(string Name, bool Exists)
     public bool CreatesDebeziumTopics => this is { SharedCapture: null, Connectors: [var capture, ..] }
         && JournalProperties.HasTopics(capture) && !capture.ContainsKey(JournalProperties.Events.Name);
 
+    /// <summary>The plan without the hints that need no action.</summary>
+    public PipelinePlan WithoutAdvice() => this with { Findings = [.. Findings.Where(it => !it.IsOnlyAdvice())] };
+
     /// <exception cref="ConnectorException">A finding is an error.</exception>
     internal void RequireNoError()
     {

@@ -64,7 +64,7 @@ internal sealed class PipelineRemoval(IConnectors connectors)
             return;
         var config = await connectors.ConfigAsync(capture, CancellationToken.None);
         var scheme = connectors.Plugins.SourceOf(config);
-        var written = connectors.States.Where(it => it.Name == capture).SelectMany(TopicsOf).ToList();
+        var written = await WrittenByAsync(capture, config);
         string[] derived =
         [
             TableSelection.PropertyOf(scheme), .. DerivedProperties.ColumnLists, JournalProperties.Readers.Name,
@@ -136,15 +136,28 @@ internal sealed class PipelineRemoval(IConnectors connectors)
     private static IEnumerable<string> TopicsOf(ConnectorReport capture) =>
         capture.ActiveTopics.Concat(CaptureReport.Of(capture).Topics?.KeptTopics?.Values ?? []);
 
+    /// <summary>A connector that is stopped, or has just restarted, lists no topics, but its run has stored them.
+    /// </summary>
+    /// <param name="writer">The capture, or a stream with its own topics.</param>
+    private async Task<List<string>> WrittenByAsync(string writer, ConnectorConfig capture)
+    {
+        var live = connectors.States.Where(it => it.Name == writer)
+            .SelectMany(it => writer == capture.Name ? TopicsOf(it) : it.ActiveTopics).ToList();
+        using var state = new StateTopic(capture, connectors.BootstrapServers);
+        var stored = await state.ReportOfAsync(writer, CancellationToken.None);
+        return [.. live.Union(stored?.Tables.Select(table => table.Topic).OfType<string>() ?? [])];
+    }
+
     /// <summary>A target that is gone must not keep its pipeline alive.</summary>
     private async Task DeleteSinkAsync(string pipeline, ConnectorConfig? capture, long? version)
     {
         var sink = await ConfigOrNullAsync(pipeline);
-        var written = connectors.States.Where(it => it.Name == pipeline).SelectMany(it => it.ActiveTopics).ToList();
+        var own = sink is null || capture is null ? null : OwnTopics.Of(pipeline, sink.Given, capture.Given);
+        var written = own is null ? [] : await WrittenByAsync(pipeline, capture!);
         PipelineException.ThrowIf(await connectors.DeleteAsync(pipeline, dropSlot: false, version));
         if (sink is not null)
             await PipelineGroup.DeleteAsync(sink, connectors.BootstrapServers);
-        if (sink is not null && capture is not null && OwnTopics.Of(pipeline, sink.Given, capture.Given) is { } own)
+        if (sink is not null && capture is not null && own is not null)
             await DeleteTopicsAsync(own.WriterOf(capture, sink), written, own.CapturePrefix);
         using var timeout = new CancellationTokenSource(TargetTimeout);
         try

@@ -59,6 +59,9 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     public IReadOnlyList<RepairRequest> Repairs() =>
         host.Connectors.Properties(capture) is { } properties ? RepairRequest.AllOf(properties) : [];
 
+    /// <summary>Null while it does not run.</summary>
+    public ITargetNotes? Notes => Volatile.Read(ref _state)?.NotesOf(name);
+
     /// <summary>Runs until it is cancelled, and then returns. It can run again after that.</summary>
     /// <param name="confirm">Returns once it is certain that this node may run it.</param>
     public async Task RunAsync(RunPolicy policy, Func<CancellationToken, Task> confirm, CancellationToken cancellation)

@@ -305,8 +305,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
             Foreign = adopts ? [] : plan.Foreign(),
             NewNames = adopts ? [] : plan.NamesWhere(table => table.HasNewName),
             Incomplete = plan.NamesWhere(table => !table.WasComplete),
-            Current = state.Tables.Where(it => it.Value.Phase == TablePhase.Following).Select(it => it.Key)
-                .Concat(plan.Names).Concat(plan.CarriedNames).ToHashSet(),
+            Current = CurrentAfter(plan),
             Former = state.Tables.Where(it => it.Value.Former is not null)
                 .ToDictionary(it => it.Key, it => it.Value.Former ?? []),
             Missed = plan.Missed,
@@ -345,6 +344,12 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
             throw;
         }
     }
+
+    private static HashSet<string> CurrentAfter(CopyPlan plan) =>
+    [
+        .. plan.AtView.Tables.Where(it => it.Value.Phase == TablePhase.Following).Select(it => it.Key),
+        .. plan.Names, .. plan.CarriedNames,
+    ];
 
     /// <summary>A relational target's copy must know its archives before it begins. Other targets note their own.
     /// </summary>

@@ -32,6 +32,8 @@ internal sealed class DeclaredPipelines(ManifestScope scope) : ISectionControl
         var plan = await RunAsync(isDryRun: true);
         foreach (var connector in plan.Connectors)
             scope.Planned.TryAdd(connector[CaptureProperties.Name], connector);
+        if (scope.All.Plugins.Context.Compatibility.KeepsAdviceForDryRun)
+            plan = plan.WithoutAdvice();
         return PipelineFields.StepOf(change, plan, async () => (await RunAsync(isDryRun: false)).RequireNoError());
 
         Task<PipelinePlan> RunAsync(bool isDryRun) => stored is null

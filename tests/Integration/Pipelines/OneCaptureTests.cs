@@ -127,8 +127,8 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
     public async Task StreamsDifferInTheirFormatsAndArePausedAlone()
     {
         await StartAsync("0.7");
-        await StreamAsync();
         await StreamAsync("--name", $"{_name}_avro", "--events", "avro", "--tables", "orders");
+        await StreamAsync();
 
         await _server.RunAsync(0, "pipeline", "pause", Stream);
         await _source.RunAsync("INSERT INTO orders VALUES (3, 1, 3.30)");
@@ -140,6 +140,9 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
         await _server.RunAsync(0, "pipeline", "resume", Stream);
         await _server.RunAsync(0, "pipeline", "verify", Stream);
         await _server.RunAsync(0, "pipeline", "verify", $"{_name}_avro");
+        var status = "";
+        await Poll.Until(async () => JsonNode.Parse(status = await _server.RunAsync(0, "status", "-o", "json"))!
+            .AsArray().All(it => it!["equal_at"] is not null), () => status);
         Assert.Equal(await _source.LinesAsync(Rows), StreamedRows());
         Assert.Single(await SlotsAsync());
         Assert.Contains("cannot get", await _server.RunAsync(1, "pipeline", "alter", Stream, "--events", "avro"));
@@ -175,6 +178,20 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
 
         await SqlAsync($"ALTER SOURCE {_name} SET (no_topics = false)");
         Assert.Equal(4, Events($"{_name}.public.people").Count(it => it["payload"]!["after"] is not null));
+    }
+
+    [Fact]
+    public async Task TheCapturesTopicsEndWithASourceThatIsTheirLastReader()
+    {
+        await StartAsync(compatibility: null);
+        await SqlAsync($"CREATE SOURCE {_name} FROM '{_url}' FOR ALL TABLES; FLUSH");
+        await StreamAsync();
+        Assert.Equal(6, TableTopics().Count);
+
+        await SqlAsync($"DROP SOURCE {_name}");
+
+        await Poll.Until(() => TableTopics().Count == 3, () => string.Join(' ', TableTopics()));
+        Assert.All(TableTopics(), topic => Assert.StartsWith(Stream, topic));
     }
 
     [Fact]

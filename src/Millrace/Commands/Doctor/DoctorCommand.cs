@@ -49,8 +49,9 @@ internal static class DoctorCommand
             }
 
             var errors = findings.Count(finding => finding.Severity != Severity.Hint);
-            var fails = errors > (results?.Tolerated ?? 0);
-            run.Answer.Show(findings, text =>
+            var forScripts = findings.ConvertAll(finding => results?.ForScripts(finding) ?? finding);
+            var fails = forScripts.Exists(finding => finding.Severity != Severity.Hint);
+            run.Answer.Show(forScripts, text =>
             {
                 FindingText.Write(text, findings);
                 var skipped = findings.Count(finding => finding.Name == "not_checked") + (results is null ? 1 : 0);

@@ -12,9 +12,11 @@ namespace Millrace.Commands.Doctor;
 /// <summary>The findings of a server's pipelines, views and connectors, which only its HTTP port reports.</summary>
 internal sealed record ObjectChecks(List<Finding> Findings, Compatibility Defaults)
 {
-    /// <summary>How many of the problems do not change the exit code.</summary>
-    public int Tolerated => Defaults.DoctorFailsForStoppedObjects ? 0
-        : Findings.Count(finding => finding is { Severity: not Severity.Hint, IsWrong: false });
+    /// <summary>The finding as scripts get it. Under earlier defaults, only an object's wrong result is an error.
+    /// </summary>
+    public Finding ForScripts(Finding finding) =>
+        Defaults.DoctorFailsForStoppedObjects || finding.IsWrong || !Findings.Contains(finding) ? finding
+            : finding with { Severity = Severity.Hint };
 
     /// <summary>Returns null if that port is not known, or does not respond.</summary>
     public static async Task<ObjectChecks?> RunAsync(ClusterRun run)

@@ -20,7 +20,8 @@ internal sealed class ReplicateCommand(bool isStream)
     private readonly Argument<string> _target = new("target") { Description = "The URL of the copy." };
 
     private readonly Option<string?> _name = Text(
-        "--name", "NAME", "The name of the pipeline and the prefix of its topics; by default the source database's.");
+        "--name", "NAME", "The name of the pipeline and the prefix of its topics. By default it is the source "
+        + "database's, with _events for a stream that writes its own topics.");
 
     private readonly Option<bool> _dryRun = Flag("--dry-run",
         "Print the checks, a relational target's DDL and the connectors' properties, and change nothing.");
@@ -96,7 +97,7 @@ internal sealed class ReplicateCommand(bool isStream)
         var definition = new DefinitionRequest(request);
         var plan = await definition.SendAsync(call, HttpMethod.Post, $"pipelines?dry_run={isDryRun}");
         if (!isDryRun && call.Answer.IsText && call.Compatibility.KeepsAdviceForDryRun)
-            plan = plan with { Findings = [.. plan.Findings.Where(finding => !finding.IsOnlyAdvice())] };
+            plan = plan.WithoutAdvice();
         var code = PipelineText.Show(call.Answer, plan, isDryRun);
         if (isDryRun)
             return code;

@@ -27,7 +27,7 @@ internal static class SqlCommand
     public static Command Create()
     {
         var output = Answer.Option();
-        var command = new DocumentedCommand("sql", "Run streaming SQL on a server that was started with --sql.",
+        var command = new DocumentedCommand("sql", "Run streaming SQL on a server whose SQL port is open.",
             "millrace sql \"SELECT * FROM spent\"", "millrace sql --file views.sql",
             "millrace sql -o json \"SUBSCRIBE spent\"", "millrace sql") { Statements, Script, output };
         SqlServerConnection.AddTo(command);
