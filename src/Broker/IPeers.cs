@@ -52,9 +52,16 @@ internal sealed record PeerOptions(string ClientId)
     public int BackoffMs { get; init; } = 20;
 
     public int MaxBackoffMs { get; init; } = 500;
+
+    /// <summary>Runs on the loop after the other end has closed or reset a connection, also an idle one.</summary>
+    public Action? OnClosed { get; init; }
 }
 
 /// <summary>Why a request has no response.</summary>
 /// <param name="Reason">A phrase for the log, such as "the connection was refused".</param>
 /// <param name="MayHaveArrived">False if the request certainly did not reach the other node.</param>
-internal sealed record PeerFailure(string Reason, bool MayHaveArrived);
+internal sealed record PeerFailure(string Reason, bool MayHaveArrived)
+{
+    /// <summary>Whether the other node's host has responded that nothing listens on the port.</summary>
+    public bool IsRefused { get; init; }
+}

@@ -55,6 +55,7 @@ internal enum Rare
     Partitioned,
     PartitionedOneWay,
     Paused,
+    CrashFeigned,
     DiskStalled,
     AllLostPower,
     DiskLost,

@@ -111,8 +111,8 @@ internal sealed class BrokerParts
     public ClusterMember Join(MemberStart host) => _control.Join(host, _publishing, Topics);
 
     /// <summary>The APIs of a voter's controller listener.</summary>
-    public RequestDispatcher ControllerApis() =>
-        ControllerApiTable.Dispatcher(Metadata, Channel, _machine.Cluster!.Settings, _control.Recovery!, AccessControl);
+    public RequestDispatcher ControllerApis() => ControllerApiTable.Dispatcher(
+        Metadata, Channel, _machine.Cluster!.Settings, _control.Recovery!, _control.Crashes!, AccessControl);
 
     /// <summary>Starts the periodic background tasks.</summary>
     public void StartTasks()

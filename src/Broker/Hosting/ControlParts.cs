@@ -75,10 +75,19 @@ internal sealed class ControlParts : IDisposable
             AuditLog = machine.Audit,
             Voters = _voters,
         };
-        Channel = new ControllerChannel(
-            loop, machine.Background, _log, requests,
-            cluster is null ? null
-                : new RemoteController(loop, machine.ControllerPeers ?? machine.Peers, settings.NodeId));
+        RemoteController? remote = null;
+        if (_log is QuorumMetadataLog quorumLog)
+        {
+            var controllers = machine.ControllerPeers ?? machine.Peers;
+            Crashes = new CrashWatch(_quorum!.Value.Session, cluster!, quorumLog, _core, Controller, log)
+            {
+                Brokers = new PortProbe(loop, machine.Peers, settings.NodeId),
+                Controllers = new PortProbe(loop, controllers, settings.NodeId),
+            };
+            remote = new RemoteController(loop, controllers, settings.NodeId) { OnClosed = Crashes.OnControllerClosed };
+        }
+
+        Channel = new ControllerChannel(loop, machine.Background, _log, requests, remote);
         if (new DelegationTokens(settings).IsEnabled)
             RemoveExpiredTokensLater(loop);
     }
@@ -93,6 +102,9 @@ internal sealed class ControlParts : IDisposable
 
     /// <summary>Null on a single node.</summary>
     public RecoveryRequests? Recovery { get; }
+
+    /// <summary>Null on a single node.</summary>
+    public CrashWatch? Crashes { get; }
 
     /// <summary>The offset below which the local metadata log is on stable storage. Thread-safe.</summary>
     public Offset FlushedOffset => _files?.FlushedOffset ?? _quorum!.Value.Copy.FlushedOffset;

@@ -83,10 +83,10 @@ internal sealed class PeerChannel(IDialer dialer, ILoop loop, PeerAddress addres
         Flush(_transport = transport);
     }
 
-    public void OnDialFailed(string reason)
+    public void OnDialFailed(string reason, bool isRefused)
     {
         _dialing = null;
-        Fail(reason);
+        Fail(reason, isRefused);
     }
 
     public void OnReady(Readiness ready)
@@ -95,7 +95,7 @@ internal sealed class PeerChannel(IDialer dialer, ILoop loop, PeerAddress addres
         if ((ready & ~Readiness.Writable) != 0)
             Receive(transport);
         if (_transport == transport && (ready & Readiness.Writable) != 0 && !Flush(transport))
-            Fail("the connection is broken");
+            OnClosed("the connection is broken");
     }
 
     public void Dispose()
@@ -138,7 +138,7 @@ internal sealed class PeerChannel(IDialer dialer, ILoop loop, PeerAddress addres
         var count = transport.Receive(_in.AsSpan(_end));
         if (count is 0 or ITransport.Failed)
         {
-            Fail(count == 0 ? "the other node closed the connection" : "the connection is broken");
+            OnClosed(count == 0 ? "the other node closed the connection" : "the connection is broken");
             return;
         }
 
@@ -247,10 +247,17 @@ internal sealed class PeerChannel(IDialer dialer, ILoop loop, PeerAddress addres
             Dial();
     }
 
-    /// <summary>Ends the connection and fails its requests. An idle connection ends without a backoff.</summary>
-    private void Fail(string reason)
+    private void OnClosed(string reason)
     {
-        var failure = new PeerFailure(reason, MayHaveArrived: _transport is not null);
+        Fail(reason);
+        if (options.OnClosed is { } onClosed)
+            loop.Post(onClosed);
+    }
+
+    /// <summary>Ends the connection and fails its requests. An idle connection ends without a backoff.</summary>
+    private void Fail(string reason, bool isRefused = false)
+    {
+        var failure = new PeerFailure(reason, MayHaveArrived: _transport is not null) { IsRefused = isRefused };
 
         // A request that expires during the backoff must not prolong it, or short timeouts would never connect.
         if (_calls.Count > 0 && loop.Steady >= _backoffEnd)

@@ -40,5 +40,7 @@ internal interface IDialListener
     /// <summary>The listener now owns the transport, which is not yet started.</summary>
     void OnConnected(ITransport transport);
 
-    void OnDialFailed(string reason);
+    /// <param name="reason">A phrase for the log.</param>
+    /// <param name="isRefused">Whether the host has responded that nothing listens on the port.</param>
+    void OnDialFailed(string reason, bool isRefused = false);
 }

@@ -19,6 +19,9 @@ internal sealed record ClusterActivation(string ClusterId)
     /// <summary>The controller that fell silent, and so gets only a short session as a broker; -1 if none.</summary>
     public int FormerController { get; init; } = -1;
 
+    /// <summary>Whether the former controller's process seems to have crashed, which ends its session too.</summary>
+    public bool HasFormerControllerCrashed { get; init; }
+
     public Instant WallClock { get; init; }
 }
 
@@ -85,6 +88,8 @@ internal sealed class ClusterControl
         SetMinInSync(decision);
         foreach (var id in decision.Image.Brokers.Unfenced)
             _sessions.Inherit(id, id == _activation.FormerController ? 2 * _heartbeatMs : _sessionMs);
+        if (_activation.HasFormerControllerCrashed)
+            _sessions.SuspectCrash(_activation.FormerController);
 
         // This controller's settings may allow an election that the former one's did not.
         foreach (var topic in decision.Image.Topics.InOrder())
@@ -111,6 +116,12 @@ internal sealed class ClusterControl
         if (!wasActive && decision.Image.Brokers.IsActive(request.BrokerId))
             InternalTopicGrowth.Decide(Defaults(decision.Image), Placement.Of(decision.Image, Index), decision);
         return response;
+    }
+
+    public void SuspectCrash(int broker, Instant now)
+    {
+        _sessions.Advance(now);
+        _sessions.SuspectCrash(broker);
     }
 
     public void Tick(Instant now, Decision decision)

@@ -81,7 +81,7 @@ internal static class ClusterEvents
                 log.Info($"Broker {it.BrokerId.As("broker")} is active.");
                 break;
             case BrokerRegistrationChangeRecord { Fenced: > 0 } it when before.IsActive(it.BrokerId):
-                log($"Broker {it.BrokerId.As("broker")} is fenced: it sent no heartbeat in time, or cannot serve.");
+                log($"Broker {it.BrokerId.As("broker")} is fenced: it crashed, fell silent or cannot serve.");
                 break;
         }
     }

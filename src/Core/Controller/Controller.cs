@@ -107,6 +107,13 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
     /// <summary>Fences silent brokers and elects preferred leaders. Call it several times a second.</summary>
     public void Tick(Instant now, List<IMessage> records) => Cluster.Tick(now, Decide(records));
 
+    /// <summary>Ends the session of a process that seems to have crashed, so that a tick soon fences it.</summary>
+    public void SuspectCrash(int broker, long brokerEpoch, Instant now)
+    {
+        if (Image.Brokers.Find(broker)?.Epoch == brokerEpoch)
+            Cluster.SuspectCrash(broker, now);
+    }
+
     public BrokerRegistrationResponse RegisterBroker(
         BrokerRegistrationRequest request, Instant now, long logEnd, List<IMessage> records) =>
         Cluster.Register(request, now, logEnd, Decide(records));

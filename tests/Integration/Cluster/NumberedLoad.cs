@@ -27,6 +27,16 @@ internal sealed class NumberedLoad : IDisposable
         _writers = Task.WhenAll(Enumerable.Range(0, partitions).Select(Write));
     }
 
+    /// <summary>Creates a topic with these replicas for its partitions. The first of each leads.</summary>
+    public static async Task CreateTopic(string bootstrap, string topic, params List<int>[] replicas)
+    {
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = bootstrap })
+            .SetLogHandler((_, _) => { }).Build();
+        var assignments = replicas.Index().ToDictionary(it => it.Index, it => it.Item);
+        await admin.CreateTopicsAsync(
+            [new() { Name = topic, NumPartitions = replicas.Length, ReplicasAssignments = assignments }]);
+    }
+
     /// <summary>Reads the values of each partition up to its end.</summary>
     public static List<string>[] Read(string bootstrap, string topic, int partitions)
     {

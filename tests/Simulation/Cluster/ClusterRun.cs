@@ -51,10 +51,7 @@ internal sealed class ClusterRun(World world)
             workload.Finish();
         AwaitHealth("no progress at the end");
         Await(() => voterChanges?.WhyNotSettled(), "the voters do not settle");
-        var replicas = new ReplicaChecks(world);
-        Await(replicas.WhyNotSettled, "the replicas differ");
-        if (world.Failure is null)
-            replicas.Check();
+        CheckReplicas();
         if (world.Failure is null)
             lateReplicas?.Check();
         if (world.Failure is null)
@@ -77,13 +74,21 @@ internal sealed class ClusterRun(World world)
 
     public void AwaitHealth(string otherwise) => Await(WhyNotHealthy, otherwise);
 
+    public void CheckReplicas()
+    {
+        var replicas = new ReplicaChecks(world);
+        Await(replicas.WhyNotSettled, "the replicas differ");
+        if (world.Failure is null)
+            replicas.Check();
+    }
+
     private void Observe()
     {
         Epochs.Observe();
         world.Leaders.ObserveAll();
         foreach (var broker in world.Nodes.Select(node => node.Broker!))
         {
-            if (world.Bug == PlantedBug.FollowerPromotesItself && !broker.IsDead)
+            if (world.Bug is PlantedBug.FollowerPromotesItself or PlantedBug.RefusalReplacesElection && !broker.IsDead)
                 PlantedBugs.Promote(world, broker);
             if (broker.IsReady && broker.ControllerId >= 0 && _controllers.Add(broker.ControllerId)
                 && _controllers.Count > 1)

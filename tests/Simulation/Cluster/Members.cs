@@ -51,6 +51,16 @@ internal sealed class Members
         Bury(node, cutsPower);
     }
 
+    /// <summary>Resets a live node's connections with others, and refuses theirs until the action ends that.</summary>
+    public Action FeignCrash(SimNode node, List<SimNode> misled)
+    {
+        node.Say($"looks crashed to {string.Join(',', misled.Select(other => other.Id))}");
+        _world.Sometimes.Count(Rare.CrashFeigned);
+        var ends = misled.ConvertAll(other => _world.Network.Reject(other.Id, node.Id));
+        misled.ForEach(other => node.Broker!.Sockets.BreakConnectionsWith(other.Id));
+        return () => ends.ForEach(end => end());
+    }
+
     private void OnDied(SimNode node)
     {
         node.Say($"dies: {node.Faults.StoppedAt}");

@@ -93,6 +93,9 @@ internal sealed class Nemesis
             case ClusterFault.StoreAway:
                 DisturbStore();
                 break;
+            case ClusterFault.BrokenConnection when Chance.Next(3) > 0:
+                FeignCrash(node);
+                break;
             case ClusterFault.BrokenConnection:
                 node.Broker!.Sockets.BreakAConnection();
                 break;
@@ -138,6 +141,14 @@ internal sealed class Nemesis
             _world.Trace.Line($"network: heals {what}");
             heals.ForEach(heal => heal());
         });
+    }
+
+    /// <summary>A live node looks crashed to some or all others. Its clients and the store still reach it.</summary>
+    private void FeignCrash(SimNode node)
+    {
+        var isTotal = Chance.Next(2) == 0;
+        var misled = _world.Nodes.Where(other => other != node && (isTotal || Chance.Next(2) == 0)).ToList();
+        After(Duration(), _members.FeignCrash(node, misled));
     }
 
     private void DisturbStore()

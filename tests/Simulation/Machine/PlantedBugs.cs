@@ -40,6 +40,8 @@ internal enum PlantedBug
     OnlyRolledSegmentsAreUploaded,
     CommitsAreNotPaused,
     OwnershipIgnored,
+    RefusalsAreIgnored,
+    RefusalReplacesElection,
 }
 
 /// <summary>Parts that do a thing wrong, as a wrong line in the log or in a coordinator would.</summary>
@@ -152,12 +154,16 @@ internal static class PlantedBugs
             Handlers(controller)[(int)key] = new WrongHandler<T>(Handlers(controller)[(int)key]!, change);
     }
 
-    /// <summary>A follower that cannot reach its leader takes over without an election.</summary>
+    /// <summary>A follower that cannot reach its leader, or is refused by it, takes over without an election.</summary>
     public static void Promote(World world, SimBroker broker)
     {
         var id = broker.Node.Id;
-        foreach (var replica in broker.Topics.Open.Where(it => !world.Network.Reaches(id, it.Image.Leader)))
+        foreach (var replica in broker.Topics.Open.Where(it => SeemsDead(it.Image.Leader)))
             replica.Assign(replica.Image with { Leader = id }, replica.ReplicaSettings);
+
+        bool SeemsDead(int leader) => world.Bug == PlantedBug.RefusalReplacesElection
+            ? world.Network.Rejects(id, leader)
+            : !world.Network.Reaches(id, leader);
     }
 
     private static sbyte ReleaseAccepted(sbyte type) => type == 1 ? (sbyte)2 : type;

@@ -2,6 +2,7 @@ using System.Net;
 using Millrace.Broker;
 using Millrace.Broker.Network;
 using Millrace.Shared.Simulated;
+using Millrace.Simulation.Machine;
 
 namespace Millrace.Simulation.Network;
 
@@ -10,6 +11,8 @@ internal sealed class SimHost(World world, int machine) : IDialer
 {
     private readonly List<SimPipe> _pipes = [];
     private readonly List<int> _ports = [];
+
+    private bool ReportsRefusals => world.Bug != PlantedBug.RefusalsAreIgnored;
 
     /// <summary>Serves the listener's clients with real connections, on the loops in turn.</summary>
     public void Listen(BrokerListener listener, IReadOnlyList<LoopResources> loops, ConnectionSetup setup)
@@ -48,6 +51,13 @@ internal sealed class SimHost(World world, int machine) : IDialer
             _pipes[world.Chance.Next(_pipes.Count)].Break();
     }
 
+    /// <summary>Resets every connection to and from another machine.</summary>
+    public void BreakConnectionsWith(int other)
+    {
+        foreach (var pipe in _pipes.FindAll(pipe => !pipe.IsClosed && pipe.To == other))
+            pipe.Break();
+    }
+
     private SimPipe Connect(IPEndPoint server, IWireEnd end, Action established) => Keep(world.Network.Connect(
         machine, server.Address.GetAddressBytes()[^1], server.Port, end, established));
 
@@ -76,11 +86,12 @@ internal sealed class SimHost(World world, int machine) : IDialer
         private readonly ILoop _loop;
         private readonly IDialListener _listener;
         private readonly SimPipe _pipe;
+        private readonly bool _reportsRefusal;
         private bool _isOver;
 
         public Dialing(SimHost host, ILoop loop, IPEndPoint server, IDialListener listener)
         {
-            (_loop, _listener) = (loop, listener);
+            (_loop, _listener, _reportsRefusal) = (loop, listener, host.ReportsRefusals);
             _pipe = host.Connect(server, this, () =>
             {
                 if (_pipe!.IsClosed)
@@ -96,7 +107,7 @@ internal sealed class SimHost(World world, int machine) : IDialer
         public void DeliverEnd(bool isReset)
         {
             _pipe.Vanish();
-            Finish(() => _listener.OnDialFailed("cannot connect (Connection refused)"));
+            Finish(() => _listener.OnDialFailed("cannot connect (Connection refused)", _reportsRefusal));
         }
 
         public void Dispose()

@@ -22,6 +22,7 @@ internal sealed class SimNetwork(World world)
 
     private readonly Dictionary<(int Machine, int Port), Func<SimPipe, IPEndPoint, IWireEnd>> _listeners = [];
     private readonly Dictionary<(int From, int To), int> _cuts = [];
+    private readonly List<(int From, int To)> _rejections = [];
     private readonly HashSet<int> _poweredOff = [];
     private List<SimPipe> _held = [];
     private int _connections;
@@ -44,6 +45,16 @@ internal sealed class SimNetwork(World world)
             _cuts[(from, to)]--;
             Retransmit();
         };
+    }
+
+    public bool Rejects(int from, int to) => _rejections.Contains((from, to));
+
+    /// <summary>Refuses a machine's new connections to a live one, as a firewall may, until the action ends that.
+    /// </summary>
+    public Action Reject(int from, int to)
+    {
+        _rejections.Add((from, to));
+        return () => _rejections.Remove((from, to));
     }
 
     public void PowerOff(int machine) => _poweredOff.Add(machine);
@@ -69,7 +80,7 @@ internal sealed class SimNetwork(World world)
         var pipe = new SimPipe(world, from, to, client);
         pipe.Send(() =>
         {
-            if (!_listeners.TryGetValue((to, port), out var accept))
+            if (!_listeners.TryGetValue((to, port), out var accept) || Rejects(from, to))
             {
                 pipe.Opposite.Reset();
                 return;

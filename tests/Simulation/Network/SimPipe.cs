@@ -27,6 +27,9 @@ internal sealed class SimPipe : IWire
 
     public SimPipe Opposite { get; }
 
+    /// <summary>The receiving machine.</summary>
+    public int To => _to;
+
     /// <summary>Null if no socket is open at the far end, so that bytes are answered with a reset.</summary>
     public IWireEnd? Receiver { get; set; }
 

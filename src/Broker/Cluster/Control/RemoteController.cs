@@ -14,6 +14,9 @@ internal sealed class RemoteController(ILoop loop, IPeers peers, int nodeId) : I
 
     private readonly IPeerChannel?[] _channels = new IPeerChannel?[2];
 
+    /// <summary>Gets the address of a node that has closed one of the connections.</summary>
+    public Action<PeerAddress>? OnClosed { get; init; }
+
     /// <summary>
     /// Makes one attempt. The response is null if the node did not respond or is not the active controller. A later
     /// attempt at another address abandons this one without a callback.
@@ -64,7 +67,10 @@ internal sealed class RemoteController(ILoop loop, IPeers peers, int nodeId) : I
         if (_channels[index] is { } open && open.Address == address)
             return open;
         _channels[index]?.Dispose();
-        return _channels[index] = peers.Open(
-            loop, address, new PeerOptions($"node-{nodeId}-to-controller") { MaxBackoffMs = MaxBackoffMs });
+        return _channels[index] = peers.Open(loop, address, new PeerOptions($"node-{nodeId}-to-controller")
+        {
+            MaxBackoffMs = MaxBackoffMs,
+            OnClosed = () => OnClosed?.Invoke(address),
+        });
     }
 }

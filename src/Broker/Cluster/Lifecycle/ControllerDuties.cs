@@ -30,6 +30,7 @@ internal sealed class ControllerDuties(
             ExpectedBrokers = settings.IsBroker ? settings.Voters.Count : 0,
             IsNew = cluster.SeedEnd >= 0 && core.Image.Brokers.Brokers.Values.All(it => it.Epoch < cluster.SeedEnd),
             FormerController = metadataLog.Election.SilentLeader,
+            HasFormerControllerCrashed = metadataLog.Election.HasSilentLeaderCrashed,
             WallClock = clock.Now,
         };
         controller.Run((_, records) => core.ActivateCluster(activation, clock.Steady, records), _ => { });

@@ -6,8 +6,8 @@ namespace Millrace.Broker.Cluster.Quorum;
 
 /// <summary>
 /// Decides which voter is the active controller. The active one advances the pulse; when that stands still for
-/// controller.quorum.fetch.timeout.ms, another begins a new epoch. It uses no lease, because etcd renews all leases
-/// when its own leader changes, which would double the time of a failover.
+/// controller.quorum.fetch.timeout.ms, or its process seems to have crashed, another begins a new epoch. It uses no
+/// lease, because etcd renews all leases when its own leader changes, which would double the time of a failover.
 /// 1. Timing affects only availability: an epoch begins by one write that compares the leader and the log's end.
 /// 2. A candidate that has not seen the latest pulse cannot win, so a lagging node does not depose a healthy one.
 /// 3. A process that has given up an epoch never leads in it again.
@@ -25,6 +25,7 @@ internal sealed class QuorumElection(
     private const int RetiringDelayMs = 500;
 
     private LeaderEpoch _givenUp = LeaderEpoch.None;
+    private Suspicion? _suspicion;
     private Instant _wroteAt;
     private long _pulses;
     private bool _isRetiring;
@@ -32,6 +33,9 @@ internal sealed class QuorumElection(
 
     /// <summary>The controller that fell silent before this node's latest attempt; -1 if it resigned.</summary>
     public int SilentLeader { get; private set; } = -1;
+
+    /// <summary>Whether the process of <see cref="SilentLeader"/> seemed to have crashed.</summary>
+    public bool HasSilentLeaderCrashed { get; private set; }
 
     /// <summary>How long the pulse may stand still before the quorum counts as lost.</summary>
     public int LostAfterMs => settings.FetchTimeoutMs * 5 / 2;
@@ -58,16 +62,31 @@ internal sealed class QuorumElection(
     private bool Leads =>
         follower.Leader is { } leader && leader.Incarnation == incarnation && leader.Epoch != _givenUp;
 
+    /// <summary>For how long the leader has been suspected of a crash; null if it is not, or no longer.</summary>
+    private long? SuspectedMs => _suspicion is { } it && it.Epoch == follower.Leader?.Epoch
+        && store.Clock.Steady < it.Since + QuorumSession.StoreElectionMs
+            ? store.Clock.Steady.Milliseconds - it.Since.Milliseconds
+            : null;
+
     /// <summary>Call several times in each pulse interval.</summary>
     public void Tick()
     {
         if (Leads && (SilentMs >= LostAfterMs || _isRetired || !settings.MayLead))
             GiveUp(() => { });
         var sinceWriteMs = store.Clock.Steady.Milliseconds - _wroteAt.Milliseconds;
+        var attemptIntervalMs = SuspectedMs is null ? AttemptIntervalMs : QuorumSession.QuickRetryMs;
         if (Leads && sinceWriteMs >= settings.FetchTimeoutMs / 5)
             WritePulse(++_pulses, () => { });
-        else if (!Leads && sinceWriteMs >= AttemptIntervalMs && IsDue())
+        else if (!Leads && sinceWriteMs >= attemptIntervalMs && IsDue())
             Stand();
+    }
+
+    /// <summary>Stands without waiting for the timeout, because the leader of that epoch seems to have crashed.
+    /// </summary>
+    public void SuspectCrash(LeaderEpoch epoch)
+    {
+        _suspicion = new Suspicion(epoch, store.Clock.Steady);
+        Tick();
     }
 
     /// <summary>Ends this node's epoch, if it leads, and calls back once the others can know that.</summary>
@@ -88,14 +107,15 @@ internal sealed class QuorumElection(
 
     private bool IsDue()
     {
-        var silenceMs = IsVacant ? 0 : settings.FetchTimeoutMs;
+        var overdueMs = Math.Max(SilentMs - (IsVacant ? 0 : settings.FetchTimeoutMs), SuspectedMs ?? -1);
         var isReady = !_isRetired && follower is { Leader: not null, IsCaughtUp: true };
-        if (SilentMs < silenceMs || !isReady || !settings.MayLead)
+        if (overdueMs < 0 || !isReady || !settings.MayLead)
             return false;
-        var rank = settings.Voters.Count(voter => voter.Id < settings.NodeId);
+        var crashed = SuspectedMs is null ? -1 : follower.Leader!.NodeId;
+        var rank = settings.Voters.Count(voter => voter.Id < settings.NodeId && voter.Id != crashed);
         var delayMs = (rank * RankDelayMs) + (_isRetiring ? RetiringDelayMs : 0)
             + (settings.Known.IsMisplaced ? settings.FetchTimeoutMs : 0);
-        return SilentMs >= silenceMs + delayMs;
+        return overdueMs >= delayMs;
     }
 
     private void WritePulse(long count, Action done)
@@ -110,6 +130,7 @@ internal sealed class QuorumElection(
         var (former, end) = (follower.Leader!, follower.EndOffset);
         var epoch = new LeaderEpoch(former.Epoch.Value + 1);
         SilentLeader = IsVacant || former.NodeId == settings.NodeId ? -1 : former.NodeId;
+        HasSilentLeaderCrashed = SuspectedMs is not null;
         using var batch = new RecordBatchBuilder
         {
             IsControl = true,
@@ -147,4 +168,6 @@ internal sealed class QuorumElection(
             done();
         });
     }
+
+    private sealed record Suspicion(LeaderEpoch Epoch, Instant Since);
 }

@@ -1,6 +1,7 @@
 using Millrace.Base;
 using Millrace.Core.Controller;
 using Millrace.Core.Model;
+using Millrace.Protocol.Messages;
 using Millrace.Protocol.Records;
 using Millrace.Protocol.Wire;
 
@@ -62,7 +63,11 @@ internal sealed class QuorumMetadataLog(QuorumSession store, MetadataCopy copy, 
     {
         Invariant.That(_append is null && Leader is { IsSelf: true });
         var batches = new Queue<List<IMessage>>(MetadataBatches.Split([.. records], QuorumSession.MaxValueBytes));
-        _append = new PendingAppend(Follower.Leader!, batches, done);
+        var fences = records.Any(record => record is BrokerRegistrationChangeRecord { Fenced: > 0 });
+        _append = new PendingAppend(Follower.Leader!, batches, done)
+        {
+            HurriesUntil = store.Clock.Steady + (fences ? QuorumSession.StoreElectionMs : 0),
+        };
         WriteNext(_append);
     }
 
@@ -194,7 +199,8 @@ internal sealed class QuorumMetadataLog(QuorumSession store, MetadataCopy copy, 
     private void Write(PendingAppend append)
     {
         var write = append.Write;
-        append.RewritesAt = store.Clock.Steady + RewriteMs;
+        var now = store.Clock.Steady;
+        append.RewritesAt = now + (now < append.HurriesUntil ? QuorumSession.QuickRetryMs : RewriteMs);
         store.Write(write, outcome =>
         {
             if (outcome == WriteOutcome.Applied)
@@ -231,6 +237,8 @@ internal sealed class QuorumMetadataLog(QuorumSession store, MetadataCopy copy, 
     /// <summary>The batches of one decision that are still to be written, and the one that is being written.</summary>
     private sealed record PendingAppend(LeaderRecord Leader, Queue<List<IMessage>> Batches, Action<AppendOutcome> Done)
     {
+        public Instant HurriesUntil { get; init; }
+
         public StoreWrite Write { get; set; } = new();
 
         public Offset Offset { get; set; }

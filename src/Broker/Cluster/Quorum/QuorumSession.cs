@@ -11,6 +11,14 @@ internal sealed class QuorumSession(ILoop loop, IQuorumStore store)
     /// <summary>Leaves space in a write for its keys and state values.</summary>
     public const int MaxValueBytes = IQuorumStore.MaxWriteBytes / 2;
 
+    /// <summary>
+    /// The crash of a voter may take etcd's leader along, and etcd then drops writes without a response until it has
+    /// elected another. For this long, the writes of a failover are repeated every <see cref="QuickRetryMs"/>.
+    /// </summary>
+    public const int StoreElectionMs = 2000;
+
+    public const int QuickRetryMs = 100;
+
     private const int MaxStateKeys = 1000;
 
     private volatile string? _failure;

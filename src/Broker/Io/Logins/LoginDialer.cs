@@ -81,10 +81,10 @@ internal sealed class LoginDialer(IDialer inner, Func<Task<SaslClient>> begin, A
                 }));
         }
 
-        public void OnDialFailed(string reason)
+        public void OnDialFailed(string reason, bool isRefused)
         {
             (_isOver, Dialing) = (true, null);
-            listener.OnDialFailed(reason);
+            listener.OnDialFailed(reason, isRefused);
         }
 
         public void OnReady(Readiness ready)

@@ -42,7 +42,7 @@ internal sealed class RelayPipe(ITransport client, Action<RelayPipe> onClosed) :
         }
     }
 
-    public void OnDialFailed(string reason)
+    public void OnDialFailed(string reason, bool isRefused)
     {
         _dialing = null;
         Close();

@@ -26,6 +26,7 @@ internal sealed class TcpDialer : IDialer
         private int _tried;
         private int _socket = -1;
         private bool _isCancelled;
+        private bool _wasRefused;
 
         /// <summary>Each attempt starts at another address, so one that never answers cannot hide the rest.</summary>
         private IPEndPoint Current => new(_addresses[(attempt + _tried) % _addresses.Length], port);
@@ -64,7 +65,7 @@ internal sealed class TcpDialer : IDialer
 
             CloseSocket();
             _tried++;
-            ConnectNext(Reason(new Win32Exception(error == 0 ? Errno.ConnectionRefused : error)));
+            ConnectNext(NoteFailure(new Win32Exception(error == 0 ? Errno.ConnectionRefused : error)));
         }
 
         public void OnLoopStopped() => Dispose();
@@ -75,7 +76,12 @@ internal sealed class TcpDialer : IDialer
             CloseSocket();
         }
 
-        private static string Reason(Exception failure) => $"cannot connect ({failure.Message})";
+        /// <summary>Returns the reason for the log.</summary>
+        private string NoteFailure(Exception failure)
+        {
+            _wasRefused |= failure is Win32Exception { NativeErrorCode: Errno.ConnectionRefused };
+            return $"cannot connect ({failure.Message})";
+        }
 
         private void ConnectNext(string lastFailure)
         {
@@ -91,14 +97,14 @@ internal sealed class TcpDialer : IDialer
                 }
                 catch (Exception failure) when (failure is Win32Exception or ArgumentOutOfRangeException)
                 {
-                    lastFailure = Reason(failure);
+                    lastFailure = NoteFailure(failure);
                     if (socket >= 0)
                         TcpSocket.Close(socket);
                 }
             }
 
             if (!_isCancelled)
-                listener.OnDialFailed(lastFailure);
+                listener.OnDialFailed(lastFailure, _wasRefused);
         }
 
         private void CloseSocket()

@@ -38,7 +38,7 @@ internal sealed class TlsDialer(IDialer inner, TlsIdentity identity, ILoop worke
             }
         }
 
-        public void OnDialFailed(string reason) => listener.OnDialFailed(reason);
+        public void OnDialFailed(string reason, bool isRefused) => listener.OnDialFailed(reason, isRefused);
 
         public void Dispose()
         {

@@ -10,7 +10,7 @@ namespace Millrace.Broker.Requests.Cluster;
 /// The requests that brokers send to the controller listener, such as BrokerHeartbeat and AlterPartition. A node that
 /// is not the active controller responds with NOT_CONTROLLER.
 /// </summary>
-internal sealed class BrokerToControllerHandler(ControllerChannel controller) : RequestHandler
+internal sealed class BrokerToControllerHandler(ControllerChannel controller, CrashWatch crashes) : RequestHandler
 {
     public override void Handle(PendingRequest pending, ref WireReader body)
     {
@@ -19,7 +19,15 @@ internal sealed class BrokerToControllerHandler(ControllerChannel controller) : 
         call.Request.Read(ref body, pending.Version);
         if (IsDenied(pending, call.Request))
             return;
+        if (call.Request is BrokerHeartbeatRequest heartbeat)
+            pending.Connection.Listen(new HeartbeatSender(crashes, heartbeat.BrokerId));
         controller.Decide(
             call, response => pending.Reply(response ?? Refusals.Undecided(call, ErrorCode.NotController, "")));
+    }
+
+    /// <summary>A record, so that a connection keeps one for all heartbeats of its broker.</summary>
+    private sealed record HeartbeatSender(CrashWatch Crashes, int BrokerId) : IConnectionListener
+    {
+        public void OnClosed(IConnection connection) => Crashes.OnBrokerClosed(BrokerId);
     }
 }

@@ -17,7 +17,7 @@ internal static class ControllerApiTable
 {
     public static RequestDispatcher Dispatcher(
         NodeMetadata metadata, ControllerChannel controller, ClusterSettings cluster, RecoveryRequests recovery,
-        AccessControl? control)
+        CrashWatch crashes, AccessControl? control)
     {
         var handlers = new Dictionary<ApiKey, RequestHandler>();
         foreach (var api in Apis.All)
@@ -25,7 +25,7 @@ internal static class ControllerApiTable
             if (ControllerMessages.New(api.Key) is var (request, _))
             {
                 handlers[api.Key] = ControllerCall.Of(api.Key, request).IsOfBroker
-                    ? new BrokerToControllerHandler(controller) { Rule = Rules.OfController(api.Key) }
+                    ? new BrokerToControllerHandler(controller, crashes) { Rule = Rules.OfController(api.Key) }
                     : request is CreateDelegationTokenRequest or RenewDelegationTokenRequest
                         or ExpireDelegationTokenRequest
                     ? new DelegationTokenHandler(controller) { Rule = Rules.OfController(api.Key) }

@@ -9,6 +9,9 @@ namespace Millrace.Core.Controller.Brokers;
 /// </summary>
 internal sealed class BrokerSessions(long timeoutMs, long heartbeatMs, Instant start)
 {
+    /// <summary>The time in which the signs of brokers that crashed together arrive.</summary>
+    private const long CrashSpreadMs = 50;
+
     private readonly SortedDictionary<int, Session> _sessions = [];
     private Instant _lastSeen = start;
     private long _clock;
@@ -35,6 +38,7 @@ internal sealed class BrokerSessions(long timeoutMs, long heartbeatMs, Instant s
             _sessions[broker] = session = new Session();
         session.ExpiresAt = _clock + timeoutMs;
         session.HeardAt = _clock;
+        session.IsSuspected = false;
         session.MetadataOffset = metadataOffset;
     }
 
@@ -43,14 +47,25 @@ internal sealed class BrokerSessions(long timeoutMs, long heartbeatMs, Instant s
     /// <summary>Ends the session of a process whose successor has appeared. What it has reported stays known.</summary>
     public void Expire(int broker) => _sessions.GetValueOrDefault(broker)?.ExpiresAt = _clock;
 
-    /// <summary>Whether a broker whose session lasts has been silent since about when another one died.</summary>
+    /// <summary>Ends a session in a moment, unless a heartbeat shows that the process is alive.</summary>
+    public void SuspectCrash(int broker)
+    {
+        if (!_sessions.TryGetValue(broker, out var session))
+            return;
+        session.ExpiresAt = Math.Min(session.ExpiresAt, _clock + CrashSpreadMs);
+        session.IsSuspected = true;
+    }
+
+    /// <summary>
+    /// Whether a broker whose session lasts seems to have crashed, or has been silent since about when another died.
+    /// </summary>
     public bool MayHaveDiedWith(int broker, int dead)
     {
         if (!IsAlive(broker))
             return false;
         var slackMs = 2 * heartbeatMs;
         var diedAt = _sessions.GetValueOrDefault(dead)?.HeardAt ?? 0;
-        return _sessions[broker].HeardAt is not { } heardAt
+        return _sessions[broker] is not { IsSuspected: false, HeardAt: { } heardAt }
             || (heardAt < _clock - slackMs && heardAt <= diedAt + slackMs);
     }
 
@@ -70,6 +85,8 @@ internal sealed class BrokerSessions(long timeoutMs, long heartbeatMs, Instant s
         public long ExpiresAt { get; set; }
 
         public long? HeardAt { get; set; }
+
+        public bool IsSuspected { get; set; }
 
         public long MetadataOffset { get; set; } = -1;
 
