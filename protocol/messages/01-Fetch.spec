@@ -7,6 +7,7 @@ request 4-18 flexible 12
   ReplicaState               FetchReplica 15.. tag 1
     ReplicaId                int32 = -1
     ReplicaEpoch             int64 = -1
+  IsStalled                  bool 18 tag 10000
   MaxWaitMs                  int32
   MinBytes                   int32
   MaxBytes                   int32 = 0x7fffffff

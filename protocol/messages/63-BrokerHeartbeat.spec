@@ -10,6 +10,7 @@ request 0-2 flexible 0
   OfflineLogDirs             []uuid 1.. tag 0
   CordonedLogDirs            []uuid? 2 tag 1 = null
   Problems                   []string tag 10000
+  Responsiveness             int8 tag 10001
   ReplicaLogs                []ReplicaLog? tag 10100 = null
     TopicId                  uuid
     PartitionIndex           int32

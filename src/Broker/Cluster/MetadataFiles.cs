@@ -28,7 +28,7 @@ internal sealed record MetadataLogOptions(int NodeId)
 
 /// <summary>
 /// The files of the metadata log: <c>__cluster_metadata-0</c> in the data directory, with its snapshots, in Kafka's
-/// KRaft format (KIP-595, KIP-630). Used on the controller's loop.
+/// KRaft format (KIP-595, KIP-630). Written by one loop at a time.
 /// 1. Records are on stable storage when <see cref="TryAppend"/> returns true.
 /// 2. A single node starts a new leader epoch each time it opens them; a cluster member only copies batches.
 /// 3. Unless the log starts at 0, a complete snapshot exists at or above its start. The two newest snapshots are kept,

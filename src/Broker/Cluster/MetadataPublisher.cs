@@ -53,6 +53,9 @@ internal sealed class MetadataPublisher(
 
     private RepeatedWork Work => field ??= new RepeatedWork(Log);
 
+    /// <summary>Rises with each replica that is applied or deleted. Other threads may read a stale value.</summary>
+    public long Steps { get; private set; }
+
     /// <summary>Whether a log could not be opened yet. A shutdown then does not count as clean.</summary>
     public bool HasFailed { get; private set; }
 
@@ -115,6 +118,7 @@ internal sealed class MetadataPublisher(
         List<Partition> added = [], removed = [];
         for (var i = 0; i < replicas.Length; i++)
         {
+            Steps++;
             var (image, replica) = (topic.Partitions[i], before?.Replica(i));
             if (!image.Replicas.Contains(settings.NodeId))
             {
@@ -193,6 +197,7 @@ internal sealed class MetadataPublisher(
 
     private void Announce(Partition replica, PartitionImage before)
     {
+        Steps++;
         Tiering?.OnAssigned(replica);
         if (Tiering is null && replica.Settings.IsTiered)
             Log.Report(TieringProblems.NoStore);
@@ -305,6 +310,7 @@ internal sealed class MetadataPublisher(
 
     private void Remove(Partition replica)
     {
+        Steps++;
         CoordinatorsOf(replica.Id.Topic)?.OnResigned(replica.Id.Partition);
         Replication?.OnRemoved(replica);
         Tiering?.OnRemoved(replica);

@@ -28,6 +28,9 @@ internal sealed class NodeMetadata(int nodeId)
     /// <summary>Calls back with whether the node has published all that was committed before the call.</summary>
     public Action<Action<bool>> CatchUp { get; set; } = done => done(true);
 
+    /// <summary>What a cluster member's heartbeats say about its disks and its metadata.</summary>
+    public Responsiveness Responsiveness { get; set; }
+
     public ClusterImage Image => _state.Image;
 
     /// <summary>The offset in the metadata log that follows the image's last record.</summary>

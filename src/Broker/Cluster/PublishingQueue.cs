@@ -10,6 +10,7 @@ namespace Millrace.Broker.Cluster;
 /// 1. At most one image waits; a newer one replaces it and inherits its changed topics.
 /// 2. Work that is posted to the background loop after <see cref="Add"/> runs after that image is published.
 /// 3. An image that could not be fully applied is published again until it is.
+/// 4. An image's records are in the node's metadata log before it is published, unless the disk has failed.
 /// </summary>
 internal sealed class PublishingQueue(
     ILoop background, NodeMetadata metadata, MetadataPublisher publisher, LogDirs directories, Action<Notice> log)
@@ -20,7 +21,17 @@ internal sealed class PublishingQueue(
     private (ClusterImage Image, Offset End, List<Uuid>? Changed)? _waiting;
     private bool _isToPublishAgain;
     private volatile bool _hasBegun;
+    private long _addedEnd;
     private long _publishedEnd;
+
+    /// <summary>Writes the records that a cluster member has received and not yet stored.</summary>
+    public Action StoreRecords { get; init; } = () => { };
+
+    /// <summary>For a <see cref="StallTimer"/>: it stays the same while an image waits and nothing is applied.
+    /// </summary>
+    public long AwaitedStep => Volatile.Read(ref _addedEnd) > PublishedEnd.Value
+        ? 1 + PublishedEnd.Value + publisher.Steps
+        : StallTimer.Idle;
 
     /// <summary>The end offset of the last image that the publisher has returned from. Thread-safe.</summary>
     public Offset PublishedEnd => new(Volatile.Read(ref _publishedEnd));
@@ -29,6 +40,7 @@ internal sealed class PublishingQueue(
     /// <exception cref="IOException">The data directory cannot be read or written.</exception>
     public void PublishFirst(ClusterImage image, Offset end, IReadOnlySet<Uuid> deletedTopics)
     {
+        StoreRecords();
         metadata.Set(image, end);
         directories.Reconcile(image, deletedTopics);
         if (!publisher.Publish(image))
@@ -48,6 +60,7 @@ internal sealed class PublishingQueue(
             if (_waiting is { Changed: var earlier })
                 changed = earlier is null || changed is null ? null : [.. earlier.Union(changed)];
             _waiting = (image, end, changed);
+            Volatile.Write(ref _addedEnd, end.Value);
         }
 
         if (background.IsCurrent)
@@ -66,6 +79,7 @@ internal sealed class PublishingQueue(
             (next, _waiting) = (_waiting.Value, null);
         }
 
+        StoreRecords();
         metadata.Set(next.Image, next.End);
         Publish(next.Changed);
         Volatile.Write(ref _publishedEnd, next.End.Value);

@@ -170,8 +170,10 @@ internal sealed class Fetch : IRecyclable
 
         foreach (var (partition, leader, wanted) in _unreported)
         {
+            // A stalled follower is up to date with an idle partition, and would hold up its next write.
+            var mayJoin = broker.IsActive && (!_request.IsStalled || leader.IsUnderMinIsr);
             var position = new FollowerPosition(
-                id, brokerEpoch, new Offset(wanted.FetchOffset), new Offset(wanted.LogStartOffset), broker.IsActive);
+                id, brokerEpoch, new Offset(wanted.FetchOffset), new Offset(wanted.LogStartOffset), mayJoin);
             var committed = wanted.HighWatermark == long.MaxValue ? Offset.None : new Offset(wanted.HighWatermark);
             if (!leader.OnFollowerFetch(
                 position, new LeaderEpoch(wanted.CurrentLeaderEpoch), new LeaderEpoch(wanted.LastFetchedEpoch),

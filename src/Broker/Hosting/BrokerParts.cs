@@ -73,7 +73,10 @@ internal sealed class BrokerParts
             Quotas = _quotas,
             Log = log,
         };
-        _publishing = new PublishingQueue(background, Metadata, _publisher, Directories, log);
+        _publishing = new PublishingQueue(background, Metadata, _publisher, Directories, log)
+        {
+            StoreRecords = _control.StoreRecords,
+        };
         Telemetry = new ClientTelemetry(Metadata, machine.Randomness, settings[BrokerConfigs.TelemetryMaxBytes]);
     }
 
@@ -95,6 +98,9 @@ internal sealed class BrokerParts
     public ActiveController Controller => _control.Controller;
 
     public ControllerChannel Channel => _control.Channel;
+
+    /// <summary>The gate of the clients' listeners; null on a single node.</summary>
+    public ClientGate? Gate => _control.Gate;
 
     public CoordinatorParts Coordinators { get; }
 

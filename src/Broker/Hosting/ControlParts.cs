@@ -2,6 +2,7 @@ using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Control;
 using Millrace.Broker.Cluster.Lifecycle;
 using Millrace.Broker.Cluster.Quorum;
+using Millrace.Broker.Network;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Authorization;
 using Millrace.Core.Configs;
@@ -27,6 +28,7 @@ internal sealed class ControlParts : IDisposable
     private readonly MetadataFiles? _files;
     private readonly (Membership? Membership, MetadataCopy Copy, QuorumSession Session)? _quorum;
     private readonly VoterChanges? _voters;
+    private readonly CopyWriter? _copyWriter;
     private MemberDirectory? _directory;
 
     /// <exception cref="IOException">The metadata log can't be read or written.</exception>
@@ -57,7 +59,8 @@ internal sealed class ControlParts : IDisposable
             var membership = Membership.Read(disk);
             var copy = new MetadataCopy(disk, options, loop, isReplaceable: membership is not null);
             _quorum = (membership, copy, new QuorumSession(loop, machine.Cluster!.Store));
-            _log = new QuorumMetadataLog(_quorum.Value.Session, copy, cluster);
+            _copyWriter = new CopyWriter(copy, machine.Background);
+            _log = new QuorumMetadataLog(_quorum.Value.Session, copy, _copyWriter, cluster);
             Recovery = new RecoveryRequests(
                 _quorum.Value.Session, cluster, disk, copy,
                 () => _directory is { HasJoined: false } stored ? stored.Image : _core.Image, log);
@@ -78,6 +81,7 @@ internal sealed class ControlParts : IDisposable
         RemoteController? remote = null;
         if (_log is QuorumMetadataLog quorumLog)
         {
+            Gate = new ClientGate();
             var controllers = machine.ControllerPeers ?? machine.Peers;
             Crashes = new CrashWatch(_quorum!.Value.Session, cluster!, quorumLog, _core, Controller, log)
             {
@@ -106,8 +110,14 @@ internal sealed class ControlParts : IDisposable
     /// <summary>Null on a single node.</summary>
     public CrashWatch? Crashes { get; }
 
+    /// <summary>Null on a single node, which never turns its clients away.</summary>
+    public ClientGate? Gate { get; }
+
     /// <summary>The offset below which the local metadata log is on stable storage. Thread-safe.</summary>
     public Offset FlushedOffset => _files?.FlushedOffset ?? _quorum!.Value.Copy.FlushedOffset;
+
+    /// <summary>Writes the metadata that a cluster member has received. Call on the background loop.</summary>
+    public void StoreRecords() => _copyWriter?.WriteBacklog();
 
     /// <summary>Activates a single node and publishes its metadata.</summary>
     /// <exception cref="IOException">The metadata is corrupt or cannot be served.</exception>
@@ -130,6 +140,8 @@ internal sealed class ControlParts : IDisposable
         var known = new KnownCluster(
             membership, host.StoredClusterId ?? (_settings[BrokerConfigs.ClusterId] is { Length: > 0 } id ? id : null));
         _directory = new MemberDirectory(cluster, _directories, copy, known, _machine.Log);
+        var stallTimeoutMs = _settings[LogDirConfigs.StallTimeout];
+        var search = new ControllerSearch(loop, _machine.ControllerPeers ?? _machine.Peers, cluster);
         var member = new ClusterMember
         {
             Loop = loop,
@@ -150,6 +162,8 @@ internal sealed class ControlParts : IDisposable
             Duties = new ControllerDuties(loop, cluster, _core, Controller, log, _machine.Log),
             VoterDuties = new VoterDuties(session, cluster.Known, log, _voters!, _machine.Log),
             Voters = new VoterWatch(session, cluster, _directory, Metadata, _machine.Log),
+            Disks = new DiskWatch(_directories, stallTimeoutMs, _machine.Log),
+            Following = new MetadataWatch(log, queue, search, Gate!, stallTimeoutMs, _machine.Log),
             AreLogsWhole = !_directories.HasOutdated
                 && (_directories.WereLogsClosed || !_settings[BrokerConfigs.LogFlushRelaxed]),
             Log = _machine.Log,
@@ -162,6 +176,7 @@ internal sealed class ControlParts : IDisposable
     public void Dispose()
     {
         _files?.Dispose();
+        StoreRecords();
         _quorum?.Copy.Dispose();
     }
 

@@ -101,6 +101,7 @@ public sealed class Node : IDisposable
             Endpoints = [.. Listeners.Select(it => it.Registered)],
         });
         Serve();
+        new DiskWatch(_parts.Directories, settings[LogDirConfigs.StallTimeout], log).Start(_background);
 
         void Serve()
         {
@@ -325,6 +326,7 @@ public sealed class Node : IDisposable
         var setup = new ConnectionSetup(dispatcher, limits, _log)
         {
             Quotas = quotas,
+            Gate = acceptor == _acceptor ? _parts.Gate : null,
             Observer = observer,
             Logins = _logins.Begin,
         };

@@ -12,6 +12,10 @@ internal static class DirectoryMetrics
             Gauge, "millrace_log_dir_offline", "1 if the directory has failed, or was absent at the start.",
             dir => dir.Disk.Failure is null ? 0 : 1
         },
+        {
+            Gauge, "millrace_log_dir_flush_wait_seconds", "For how long a flush of the directory has not returned.",
+            dir => dir.FlushWaitMs / 1000.0
+        },
         { Gauge, "millrace_log_dir_size_bytes", "Size of the directory's volume.", dir => Space(dir)?.Total },
         { Gauge, "millrace_log_dir_free_bytes", "Free space on the directory's volume.", dir => Space(dir)?.Usable },
         {

@@ -39,6 +39,7 @@ internal sealed partial class Connection : IConnection, ITransportListener
     private readonly RequestDispatcher _dispatcher;
     private readonly ConnectionLimits _limits;
     private readonly IConnectionQuotas? _quotas;
+    private readonly ClientGate? _gate;
     private readonly Action<Notice> _log;
     private readonly RequestObserver? _observer;
     private readonly Queue<PendingRequest> _inFlight = new();
@@ -58,7 +59,7 @@ internal sealed partial class Connection : IConnection, ITransportListener
     {
         (_transport, Listener, _shared, _loop) = (transport, listener, shared, shared.Loop);
         (_dispatcher, _limits, _log) = setup;
-        (_quotas, _observer) = (setup.Quotas, setup.Observer);
+        (_quotas, _gate, _observer) = (setup.Quotas, setup.Gate, setup.Observer);
         Session = Session.Of(listener, transport.Remote.Address, transport.Principal);
         _login = setup.Logins?.Invoke(this);
         ActiveAt = _loop.Elapsed;
@@ -100,6 +101,8 @@ internal sealed partial class Connection : IConnection, ITransportListener
             _transport.Start(this);
             StartIdleTimer();
             StartLoginTimer();
+            if (_gate?.TryEnter(this) == false)
+                Close();
         }
         catch (IOException refused)
         {
@@ -379,6 +382,7 @@ internal sealed partial class Connection : IConnection, ITransportListener
         _expiry?.Cancel();
         _loginDeadline?.Cancel();
         _quotas?.Release(this);
+        _gate?.Exit(this);
         _shared.Connections--;
         _transport.Close();
         if (!_isHandling)

@@ -9,6 +9,9 @@ internal sealed record ConnectionSetup(RequestDispatcher Dispatcher, ConnectionL
     /// <summary>Null if the number of connections is not limited.</summary>
     public IConnectionQuotas? Quotas { get; init; }
 
+    /// <summary>Null if the node never turns these connections away.</summary>
+    public ClientGate? Gate { get; init; }
+
     /// <summary>Returns the login of a new connection, or null if it needs none. It may replace the session.</summary>
     public Func<IConnection, IConnectionLogin?>? Logins { get; init; }
 

@@ -1,3 +1,4 @@
+using Millrace.Core.Model;
 using Millrace.Protocol;
 
 namespace Millrace.Broker.Partitions;
@@ -38,4 +39,7 @@ internal interface IFlushQueue
 {
     /// <summary>Schedules one flush that covers all appends made before it starts. Thread-safe.</summary>
     void Enqueue(Partition partition);
+
+    /// <summary>For a <see cref="StallTimer"/>: identifies the oldest flush that is running. Thread-safe.</summary>
+    long OldestFlush => StallTimer.Idle;
 }

@@ -47,6 +47,9 @@ internal sealed class LogDir(ILogDirectory volume, IDisk disk, IFlushQueue flush
 
     public UnsettledPartitions Unsettled { get; init; } = new();
 
+    /// <summary>For how long a flush has not returned; 0 while flushes are prompt.</summary>
+    public long FlushWaitMs { get; set; }
+
     public bool IsOffline => !HasMetadata && disk.Failure is not null;
 
     /// <summary>A directory that cannot be used from the start. Nothing runs on its loops.</summary>

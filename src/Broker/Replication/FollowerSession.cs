@@ -39,6 +39,7 @@ internal sealed class FollowerSession(ReplicationSetup setup)
         _isReset = false;
         (_request.ReplicaState.ReplicaId, _request.ReplicaState.ReplicaEpoch) =
             (setup.NodeId, setup.Metadata.BrokerEpoch);
+        _request.IsStalled = setup.Metadata.Responsiveness >= Responsiveness.Recovering;
         (_request.MaxWaitMs, _request.MinBytes, _request.MaxBytes) =
             (maxWaitMs, setup.Settings.MinBytes, setup.Settings.MaxResponseBytes);
         (_request.SessionId, _request.SessionEpoch) = (_id, _epoch);

@@ -9,7 +9,7 @@ namespace Millrace.Broker.Replication;
 /// Gives time to the leaders that wait for followers, so that requests time out and lagging followers leave the ISR.
 /// Leaders whose followers have everything cost nothing. Runs on the background loop.
 /// 1. A timer is set exactly while a partition is watched.
-/// 2. A pause of this process does not count as the followers' lag.
+/// 2. Neither a pause of this process nor a stall of this node counts as the followers' lag.
 /// </summary>
 internal sealed class LeaderWatch(ILoop loop, IsrProposals proposals, NodeMetadata metadata, long maxLagMs)
     : ILeaderWatch
@@ -48,7 +48,9 @@ internal sealed class LeaderWatch(ILoop loop, IsrProposals proposals, NodeMetada
             while (_added.TryDequeue(out var leader))
                 _watched.Add(leader);
             var now = loop.Steady;
-            var elapsedMs = Math.Min(now.Milliseconds - since.Milliseconds, MaxElapsedMs);
+            var elapsedMs = metadata.Responsiveness == Responsiveness.Stalled
+                ? 0
+                : Math.Min(now.Milliseconds - since.Milliseconds, MaxElapsedMs);
             _watched.RemoveAll(leader => !leader.Tick(now, elapsedMs, maxLagMs));
         }
         finally

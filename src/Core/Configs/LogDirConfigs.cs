@@ -25,6 +25,9 @@ internal static class LogDirConfigs
         "The free space on a data directory's volume at which producers are refused, so that etcd and the metadata "
         + "can still be written. -1 means 512 MiB in a cluster and 64 MiB on a single node, but at most a tenth of "
         + "the volume.", ConfigRule.AtLeast(-1));
+    public static readonly IntSetting StallTimeout = new(All, "log.flush.stall.timeout.ms", 4000,
+        "How long a flush may take before the node reports its disk as stalled. In a cluster, replicas on faster disks "
+        + "then take over its partitions.", ConfigRule.AtLeast(1000));
 
     public static List<Uuid> RemovedIds(BrokerSettings settings) =>
         [.. settings[Removed].Select(Parse)];

@@ -1,3 +1,6 @@
+using Millrace.Core.Log.Segments;
+using Millrace.Core.Model;
+
 namespace Millrace.Core.Log;
 
 /// <summary>
@@ -12,14 +15,22 @@ namespace Millrace.Core.Log;
 internal sealed class FailStopDisk(IDisk disk, string name) : IDisk
 {
     private IOException? _failure;
+    private int _runningFlushes;
+    private long _returnedFlushes;
 
     /// <summary>The first failed write or flush; null if there was none.</summary>
     public IOException? Failure => Volatile.Read(ref _failure);
 
+    /// <summary>For a <see cref="StallTimer"/>: it stays the same while flushes run and none of them returns.</summary>
+    public long AwaitedFlush =>
+        Volatile.Read(ref _runningFlushes) > 0 ? Volatile.Read(ref _returnedFlushes) + 1 : StallTimer.Idle;
+
     /// <summary>Stops the disk for a failure that was found in another way.</summary>
     public void Fail(IOException failure) => Interlocked.CompareExchange(ref _failure, failure, null);
 
-    public IDiskFile Open(string path) => new FailStopFile(this, disk.Open(path));
+    /// <summary>Compaction flushes a whole segment at once, which can take long on a healthy disk.</summary>
+    public IDiskFile Open(string path) =>
+        new FailStopFile(this, disk.Open(path), isTimed: !path.EndsWith(SwapFiles.Cleaned, StringComparison.Ordinal));
 
     public bool Exists(string path) => disk.Exists(path);
 
@@ -33,7 +44,21 @@ internal sealed class FailStopDisk(IDisk disk, string name) : IDisk
 
     public IReadOnlyList<string> List(string path) => disk.List(path);
 
-    public void FlushDirectory(string path) => Guarded(() => disk.FlushDirectory(path));
+    public void FlushDirectory(string path) => Timed(() => disk.FlushDirectory(path));
+
+    private void Timed(Action flush)
+    {
+        Interlocked.Increment(ref _runningFlushes);
+        try
+        {
+            Guarded(flush);
+        }
+        finally
+        {
+            Interlocked.Increment(ref _returnedFlushes);
+            Interlocked.Decrement(ref _runningFlushes);
+        }
+    }
 
     /// <summary>Runs a flush of this disk, whose failure takes it offline.</summary>
     private void Guarded(Action flush)
@@ -77,7 +102,7 @@ internal sealed class FailStopDisk(IDisk disk, string name) : IDisk
         }
     }
 
-    private sealed class FailStopFile(FailStopDisk disk, IDiskFile file) : IDiskFile
+    private sealed class FailStopFile(FailStopDisk disk, IDiskFile file, bool isTimed) : IDiskFile
     {
         private readonly Action _flush = file.Flush; // cached, because a log is flushed thousands of times a second
 
@@ -93,7 +118,13 @@ internal sealed class FailStopDisk(IDisk disk, string name) : IDisk
 
         public void Write(long position, ReadOnlySpan<byte> source) => disk.Write(file, position, source);
 
-        public void Flush() => disk.Guarded(_flush);
+        public void Flush()
+        {
+            if (isTimed)
+                disk.Timed(_flush);
+            else
+                disk.Guarded(_flush);
+        }
 
         public void Truncate(long length) => file.Truncate(length);
 

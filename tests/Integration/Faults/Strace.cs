@@ -30,21 +30,46 @@ internal sealed class Strace : IAsyncDisposable
     /// <param name="error">How they fail, such as EIO.</param>
     /// <param name="when">Which calls of each thread: "3" the third, "3+" all from there on.</param>
     public static Task<Strace> Attach(MillraceServer server, string calls, string error, string when) =>
-        Attach(server, ["-e", $"trace={calls}", "-e", $"inject={calls}:error={error}:when={when}"]);
+        Attach(server.Process.Id, ["-e", $"trace={calls}", "-e", $"inject={calls}:error={error}:when={when}"]);
 
     /// <summary>From its return on, flushes of these files hang until disposal.</summary>
     public static Task<Strace> BlockFlushes(MillraceServer server, IEnumerable<string> files) => Attach(
-        server,
+        server.Process.Id,
         [
             "-e", "trace=fdatasync", "-e", "inject=fdatasync:delay_enter=1000000000",
             .. files.Select(file => $"--trace-path={file}"),
         ]);
 
-    private static async Task<Strace> Attach(MillraceServer server, string[] options)
+    /// <summary>From its return on, every flush of the node and of its etcd member hangs until disposal.</summary>
+    public static Task<Strace> HangDisk(ClusterNode node)
+    {
+        const string Flushes = "fsync,fdatasync,syncfs";
+        var children = Directory.GetDirectories($"/proc/{node.Process.Id}/task").SelectMany(ChildrenOf);
+        return Attach(
+            node.Process.Id,
+            [
+                "-e", $"trace={Flushes}", "-e", $"inject={Flushes}:delay_enter=1000000000",
+                .. children.Select(child => $"--attach={child}"),
+            ]);
+    }
+
+    private static string[] ChildrenOf(string thread)
+    {
+        try
+        {
+            return File.ReadAllText(Path.Combine(thread, "children")).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        }
+        catch (IOException)
+        {
+            return []; // The thread has ended.
+        }
+    }
+
+    private static async Task<Strace> Attach(int processId, string[] options)
     {
         var program = SystemPrograms.Require("strace");
         var output = new FileInfo(Path.GetTempFileName());
-        var id = server.Process.Id.ToString(CultureInfo.InvariantCulture);
+        var id = processId.ToString(CultureInfo.InvariantCulture);
         var process = ChildProcess.Start(program, ["-f", "-p", id, "-o", output.FullName, .. options]);
         var strace = new Strace(process, output);
         await strace.IsAttached();

@@ -27,6 +27,7 @@ internal sealed class BrokerLifecycle(
     private Instant? _duplicateSince;
     private (MetadataLeader? To, Offset End, bool WantFence, bool WantShutDown, int Offline, int Problems) _reported;
     private int _reportedLogs;
+    private Responsiveness _reportedResponsiveness;
 
     public required NodeProblems Problems { get; init; }
 
@@ -39,7 +40,7 @@ internal sealed class BrokerLifecycle(
     public bool MayShutDown { get; private set; }
 
     /// <summary>Sends what is due. Call many times a second.</summary>
-    public void Tick(bool wantFence, bool wantShutDown)
+    public void Tick(bool wantFence, bool wantShutDown, Responsiveness responsiveness)
     {
         if (_isInFlight || MayShutDown || log.Leader is null)
             return;
@@ -54,10 +55,11 @@ internal sealed class BrokerLifecycle(
         // New metadata is reported at once, because a stopping broker waits until all others have it.
         var offline = directories.Several is null ? 0 : directories.OfflineIds.Count;
         var report = (log.Leader, published.PublishedEnd, wantFence, wantShutDown, offline, Problems.Version);
-        if (!isDue && report == _reported && Logs.Version == _reportedLogs)
+        if (!isDue && report == _reported && Logs.Version == _reportedLogs && responsiveness == _reportedResponsiveness)
             return;
         _reported = report;
         _reportedLogs = Logs.Version;
+        _reportedResponsiveness = responsiveness;
         var heartbeat = new BrokerHeartbeatRequest
         {
             BrokerId = settings.NodeId,
@@ -65,6 +67,7 @@ internal sealed class BrokerLifecycle(
             CurrentMetadataOffset = report.PublishedEnd.Value - 1,
             WantFence = wantFence,
             WantShutDown = wantShutDown,
+            Responsiveness = (sbyte)responsiveness,
             OfflineLogDirs = directories.OfflineIds,
             ReplicaLogs = Logs.Current,
             Problems = Problems.ToJson(settings.NodeId),

@@ -84,6 +84,10 @@ internal sealed class ClusterMember
 
     public required VoterWatch Voters { get; init; }
 
+    public required DiskWatch Disks { get; init; }
+
+    public required MetadataWatch Following { get; init; }
+
     /// <summary>Whether the logs hold all that this node has reported as flushed.</summary>
     public required bool AreLogsWhole { get; init; }
 
@@ -199,15 +203,13 @@ internal sealed class ClusterMember
         {
             Reports?.Tick();
             Logs.Tick();
+            Disks.Tick(Loop.Steady);
+            Following.Tick(Disks.State, Loop.Steady);
+            Metadata.Responsiveness = Disks.State > Following.State ? Disks.State : Following.State;
         }
 
         if (MayRegister())
-        {
-            _broker!.Tick(
-                wantFence: !_isRecovered || Disk.Failure is not null || Reports is { HasAgreed: false },
-                wantShutDown: _leavesBy is not null);
-        }
-
+            SendHeartbeat();
         if (_leavesBy is { } deadline)
         {
             if (IsHandedOver(deadline))
@@ -231,6 +233,18 @@ internal sealed class ClusterMember
             Report();
             Host.OnReady();
         }
+    }
+
+    /// <summary>
+    /// The controller decides what a stalled broker gives up, and overlooks its wish to be fenced. So a broker that
+    /// must be fenced in any case reports no stall.
+    /// </summary>
+    private void SendHeartbeat()
+    {
+        var cannotServe = !_isRecovered || Disk.Failure is not null || Reports is { HasAgreed: false };
+        _broker!.Tick(
+            wantFence: cannotServe || Following.Stall is not null, wantShutDown: _leavesBy is not null,
+            cannotServe ? Responsiveness.Normal : Metadata.Responsiveness);
     }
 
     /// <summary>A broker that was unregistered while it was down must learn that before it registers again.</summary>
@@ -326,6 +340,7 @@ internal sealed class ClusterMember
     private string? WhyNotServing() => _stage switch
     {
         Stage.Joining => $"The node is waiting for {Formation.WaitingFor}.",
+        _ when (Disks.Stall ?? Following.Stall) is { } stall => stall,
         _ when MetadataLog.Leader is null => "The cluster has no active controller, so leaders cannot change and "
             + "topics cannot be changed. A majority of the voters must run and reach each other.",
         Stage.Registering => "The node is waiting to be registered by the controller at "

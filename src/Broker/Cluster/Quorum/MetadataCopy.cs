@@ -7,7 +7,8 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Cluster.Quorum;
 
 /// <summary>
-/// A cluster member's copy of the metadata log, in Kafka's format. A restart reads it and fetches only the rest.
+/// A cluster member's copy of the metadata log, in Kafka's format. A restart reads it and fetches only the rest. Once
+/// the node has joined its cluster, only the <see cref="CopyWriter"/> changes it.
 /// 1. The copy is a prefix of the committed log, or a snapshot of one.
 /// 2. A disk error does not stop the node from following the quorum: the copy stays behind until a snapshot replaces
 /// it.
@@ -99,6 +100,9 @@ internal sealed class MetadataCopy : IDisposable
         if (!_isBehind)
             Try(() => _files!.Copy(batches, _clock.Now));
     }
+
+    /// <summary>Some batches will never be appended, so the next snapshot must replace the copy.</summary>
+    public void FallBehind() => _isBehind = true;
 
     public void Install(SnapshotId id, byte[] file) => Try(() =>
     {

@@ -37,6 +37,9 @@ internal sealed class QuorumElection(
     /// <summary>Whether the process of <see cref="SilentLeader"/> seemed to have crashed.</summary>
     public bool HasSilentLeaderCrashed { get; private set; }
 
+    /// <summary>Whether the other voters get the first chance, as they do while this node retires.</summary>
+    public bool IsReluctant { get; set; }
+
     /// <summary>How long the pulse may stand still before the quorum counts as lost.</summary>
     public int LostAfterMs => settings.FetchTimeoutMs * 5 / 2;
 
@@ -113,7 +116,7 @@ internal sealed class QuorumElection(
             return false;
         var crashed = SuspectedMs is null ? -1 : follower.Leader!.NodeId;
         var rank = settings.Voters.Count(voter => voter.Id < settings.NodeId && voter.Id != crashed);
-        var delayMs = (rank * RankDelayMs) + (_isRetiring ? RetiringDelayMs : 0)
+        var delayMs = (rank * RankDelayMs) + (_isRetiring || IsReluctant ? RetiringDelayMs : 0)
             + (settings.Known.IsMisplaced ? settings.FetchTimeoutMs : 0);
         return overdueMs >= delayMs;
     }

@@ -13,11 +13,11 @@ namespace Millrace.Broker.Cluster.Quorum;
 /// 1. Each append compares the leader and the log's end inside its write, so a deposed controller writes nothing.
 /// 2. Only the log decides an append's outcome: it is stored if the next batch has its epoch. A write without a
 /// response is therefore repeated, and if the quorum stays silent the epoch is given up.
-/// 3. A batch is in the local copy before the feed gets it, unless the local disk has failed.
+/// 3. A batch is queued for the local copy before the feed gets it. Nothing here waits for the disk.
 /// 4. <see cref="Leader"/> is null between two epochs of this node, so no decision spans them.
 /// </summary>
-internal sealed class QuorumMetadataLog(QuorumSession store, MetadataCopy copy, ClusterSettings settings)
-    : IMetadataLog, IQuorumObserver
+internal sealed class QuorumMetadataLog(
+    QuorumSession store, MetadataCopy copy, CopyWriter writer, ClusterSettings settings) : IMetadataLog, IQuorumObserver
 {
     private const int TickMs = 50;
     private const int RewriteMs = 1000;
@@ -80,7 +80,7 @@ internal sealed class QuorumMetadataLog(QuorumSession store, MetadataCopy copy, 
         OnProgress();
     });
 
-    public void SnapshotIfDue(ClusterImage image) => copy.SnapshotIfDue(image, new(EndOffset, Follower.LastEpoch));
+    public void SnapshotIfDue(ClusterImage image) => writer.Offer(image, new(EndOffset, Follower.LastEpoch));
 
     void IQuorumObserver.OnBatches(List<byte[]> batches)
     {
@@ -97,7 +97,7 @@ internal sealed class QuorumMetadataLog(QuorumSession store, MetadataCopy copy, 
             }
         }
 
-        copy.Append(batches);
+        writer.Append(batches);
         _feed!.OnCommitted(loaded.Records);
     }
 
@@ -106,7 +106,7 @@ internal sealed class QuorumMetadataLog(QuorumSession store, MetadataCopy copy, 
         var loaded = MetadataSnapshot.TryParse(file)
             ?? throw new FormatException($"the snapshot at offset {id.EndOffset} is damaged");
         _append?.Outcome ??= AppendOutcome.Unknown;
-        copy.Install(id, file);
+        writer.Install(id, file);
         _feed!.OnSnapshot(loaded.Records);
     }
 
@@ -215,21 +215,28 @@ internal sealed class QuorumMetadataLog(QuorumSession store, MetadataCopy copy, 
     private void UploadIfDue()
     {
         if (Leader is not { IsSelf: true } leader || store.Clock.Steady < _uploadsAt
-            || copy.NewestSnapshot is not { } id || id.EndOffset <= (Follower.Snapshot?.Id.EndOffset ?? Offset.Zero))
-            return;
-        _uploadsAt = store.Clock.Steady + UploadBackoffMs;
-        if (copy.TryRead(id) is not { } file)
+            || writer.SnapshotEnd <= (Follower.Snapshot?.Id.EndOffset ?? Offset.Zero))
             return;
         _uploadsAt = Instant.Never;
+        var name = $"{leader.Epoch.Value:D10}-{++_uploads:D10}";
         var fence = new StoreWrite
         {
             Conditions = [(QuorumKeys.Leader, Follower.Leader!.Bytes), (QuorumKeys.Snapshot, Follower.Snapshot?.Bytes)],
         };
-        SnapshotUpload.Run(store, id, $"{leader.Epoch.Value:D10}-{++_uploads:D10}", file, fence, puts =>
+        writer.ReadSnapshot(snapshot => store.Post(() =>
         {
-            _uploadsAt = store.Clock.Steady + (puts is null ? UploadBackoffMs : 0);
-            Follower.Apply(puts ?? []);
-        });
+            if (snapshot is null)
+                OnUploaded(puts: null);
+            else
+                SnapshotUpload.Run(store, snapshot.Id, name, snapshot.Bytes, fence, OnUploaded);
+        }));
+    }
+
+    /// <param name="puts">The entries that name the snapshot in the store; null if the upload has failed.</param>
+    private void OnUploaded(IReadOnlyList<StoreEntry>? puts)
+    {
+        _uploadsAt = store.Clock.Steady + (puts is null ? UploadBackoffMs : 0);
+        Follower.Apply(puts ?? []);
     }
 
     private sealed record Joined(QuorumFollower Follower, QuorumElection Election, Action OnLeader);

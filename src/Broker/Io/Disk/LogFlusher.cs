@@ -4,6 +4,7 @@ using Millrace.Base;
 using Millrace.Broker.Io.Linux;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Log;
+using Millrace.Core.Model;
 
 namespace Millrace.Broker.Io.Disk;
 
@@ -32,7 +33,7 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
     private readonly Queue<Partition> _queue = new();
     private readonly PosixSemaphore _turns = new(); // at least one for each partition that a thread may take
     private readonly Thread[] _threads;
-    private readonly Histogram[] _durations; // one for each thread
+    private readonly Worker[] _workers; // one for each thread
     private readonly Action<Notice> _log;
     private readonly List<(Partition Partition, FlushMark? Mark)> _group = []; // of the running shared flush
     private bool _isSharing;
@@ -42,11 +43,11 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
     {
         _log = log;
         _threads = new Thread[threads];
-        _durations = [.. _threads.Select(_ => new Histogram())];
+        _workers = [.. _threads.Select(_ => new Worker())];
         for (var i = 0; i < threads; i++)
         {
-            var durations = _durations[i];
-            _threads[i] = new Thread(() => Run(durations)) { Name = $"flusher-{i}", IsBackground = true };
+            var worker = _workers[i];
+            _threads[i] = new Thread(() => Run(worker)) { Name = $"flusher-{i}", IsBackground = true };
             _threads[i].Start();
         }
     }
@@ -63,9 +64,25 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
         get
         {
             var all = new Histogram();
-            foreach (var durations in _durations)
-                all.Add(durations);
+            foreach (var worker in _workers)
+                all.Add(worker.Durations);
             return all;
+        }
+    }
+
+    public long OldestFlush
+    {
+        get
+        {
+            var oldest = StallTimer.Idle;
+            foreach (var worker in _workers)
+            {
+                var since = Volatile.Read(ref worker.BusySince);
+                if (since != StallTimer.Idle && (oldest == StallTimer.Idle || since < oldest))
+                    oldest = since;
+            }
+
+            return oldest;
         }
     }
 
@@ -96,16 +113,16 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
             thread.Join();
     }
 
-    private void Run(Histogram durations)
+    private void Run(Worker worker)
     {
         TimeSlice.RequestShort();
         while (true)
         {
             _turns.Wait();
             if (TryTakeAll(isSharing: false))
-                FlushShared(durations);
+                FlushShared(worker);
             else if (Take(out var isLast) is { } partition)
-                FlushAlone(partition, durations);
+                FlushAlone(partition, worker);
             else if (isLast)
                 return;
         }
@@ -157,25 +174,25 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
         }
     }
 
-    private void FlushAlone(Partition partition, Histogram durations)
+    private void FlushAlone(Partition partition, Worker worker)
     {
         do
         {
             // A full fence: a thread that saw the partition as queued has appended before the flush starts.
             Interlocked.Exchange(ref partition.FlushState, Flushing);
-            var begin = Stopwatch.GetTimestamp();
+            var begin = worker.BeginStep();
             Flush(partition, begin);
-            Finish(durations, begin);
+            Finish(worker, begin);
         }
         while (IsWantedAgain(partition) && !TryRequeue(partition));
     }
 
     /// <summary>Runs shared flushes while enough partitions gather, then hands the queue back to all threads.</summary>
-    private void FlushShared(Histogram durations)
+    private void FlushShared(Worker worker)
     {
         do
         {
-            var begin = Stopwatch.GetTimestamp();
+            var begin = worker.BeginStep();
             foreach (ref var member in CollectionsMarshal.AsSpan(_group))
             {
                 Interlocked.Exchange(ref member.Partition.FlushState, Flushing);
@@ -185,6 +202,7 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
             var isFlushed = Shared!.TryFlush();
             foreach (var (partition, mark) in _group)
             {
+                worker.BeginStep(); // A large group takes long on a busy CPU, which is no stall.
                 var isDone = isFlushed && partition.IsOpen
                     ? mark is not null && Flush(partition, begin, mark)
                     : Flush(partition, begin);
@@ -193,7 +211,7 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
             }
 
             _group.Clear();
-            Finish(durations, begin);
+            Finish(worker, begin);
         }
         while (TryTakeAll(isSharing: true));
 
@@ -254,9 +272,27 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
         return true;
     }
 
-    private void Finish(Histogram durations, long begin)
+    private void Finish(Worker worker, long begin)
     {
-        durations.Record(Stopwatch.GetElapsedTime(begin));
+        Volatile.Write(ref worker.BusySince, StallTimer.Idle);
+        worker.Durations.Record(Stopwatch.GetElapsedTime(begin));
         AfterFlush();
+    }
+
+    /// <summary>What other threads read about one flush thread.</summary>
+    private sealed class Worker
+    {
+        /// <summary>The timestamp at which its current step began.</summary>
+        public long BusySince;
+
+        public Histogram Durations { get; } = new();
+
+        /// <summary>Returns the timestamp.</summary>
+        public long BeginStep()
+        {
+            var now = Stopwatch.GetTimestamp();
+            Volatile.Write(ref BusySince, now);
+            return now;
+        }
     }
 }

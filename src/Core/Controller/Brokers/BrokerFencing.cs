@@ -1,4 +1,5 @@
 using Millrace.Core.Controller.Partitions;
+using Millrace.Core.Model;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 
@@ -10,6 +11,8 @@ namespace Millrace.Core.Controller.Brokers;
 /// </summary>
 internal sealed class BrokerFencing(BrokerSessions sessions, ReplicaIndex index)
 {
+    private readonly StalledBrokers _stalled = new(sessions, index);
+
     public BrokerHeartbeatResponse Heartbeat(BrokerHeartbeatRequest request, long logEnd, Decision decision)
     {
         var id = request.BrokerId;
@@ -18,7 +21,8 @@ internal sealed class BrokerFencing(BrokerSessions sessions, ReplicaIndex index)
         if (broker.Epoch != request.BrokerEpoch)
             return new BrokerHeartbeatResponse { ErrorCode = ErrorCode.StaleBrokerEpoch };
 
-        sessions.Renew(id, request.CurrentMetadataOffset);
+        var responsiveness = (Responsiveness)request.Responsiveness;
+        sessions.Renew(id, request.CurrentMetadataOffset, responsiveness);
         var hasLogs = decision.Logs!.Note(request);
         if (broker.Without(request.OfflineLogDirs) is { } failure)
         {
@@ -28,7 +32,14 @@ internal sealed class BrokerFencing(BrokerSessions sessions, ReplicaIndex index)
         }
 
         var isCaughtUp = request.CurrentMetadataOffset >= broker.Epoch;
-        var wantsFence = request.WantFence || request.OfflineLogDirs.Exists(broker.LogDirs.Contains);
+        var isStalled = responsiveness == Responsiveness.Stalled;
+        if (isStalled)
+            _stalled.Relieve(id, decision);
+        var staysOut = isStalled || (broker.IsFenced && responsiveness == Responsiveness.Recovering);
+
+        // A stalled broker's WantFence is meant for controllers of release 0.6.0, which know no stalls.
+        var wantsFence = (request.WantFence && !isStalled) || request.OfflineLogDirs.Exists(broker.LogDirs.Contains)
+            || (staysOut && _stalled.IsDispensable(id, decision));
         var mayStop = request.WantShutDown && (broker.IsFenced || HandOver(broker, logEnd, decision));
         if (!broker.IsFenced && (mayStop || wantsFence))
             Fence([id], decision);

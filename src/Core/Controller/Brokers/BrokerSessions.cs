@@ -32,13 +32,14 @@ internal sealed class BrokerSessions(long timeoutMs, long heartbeatMs, Instant s
         _sessions[broker] = new Session { ExpiresAt = _clock + Math.Min(timeoutMs, limitMs) };
 
     /// <summary>Renews or starts a session, and notes the metadata offset that the broker has applied.</summary>
-    public void Renew(int broker, long metadataOffset)
+    public void Renew(int broker, long metadataOffset, Responsiveness responsiveness)
     {
         if (!_sessions.TryGetValue(broker, out var session))
             _sessions[broker] = session = new Session();
         session.ExpiresAt = _clock + timeoutMs;
         session.HeardAt = _clock;
         session.IsSuspected = false;
+        session.Responsiveness = responsiveness;
         session.MetadataOffset = metadataOffset;
     }
 
@@ -74,6 +75,11 @@ internal sealed class BrokerSessions(long timeoutMs, long heartbeatMs, Instant s
 
     public bool IsAlive(int broker) => _sessions.TryGetValue(broker, out var session) && session.ExpiresAt > _clock;
 
+    /// <summary>Whether the broker has just reported that nothing holds it up.</summary>
+    public bool IsResponsive(int broker) => IsAlive(broker)
+        && _sessions[broker] is { IsSuspected: false, Responsiveness: Responsiveness.Normal } session
+        && session.HeardAt >= _clock - (2 * heartbeatMs);
+
     /// <summary>The offset of the records that took a stopping broker's partitions: that of the first call.</summary>
     public long HandoverOffset(int broker, long lastOffset) => _sessions[broker].HandoverOffset ??= lastOffset;
 
@@ -87,6 +93,8 @@ internal sealed class BrokerSessions(long timeoutMs, long heartbeatMs, Instant s
         public long? HeardAt { get; set; }
 
         public bool IsSuspected { get; set; }
+
+        public Responsiveness Responsiveness { get; set; }
 
         public long MetadataOffset { get; set; } = -1;
 

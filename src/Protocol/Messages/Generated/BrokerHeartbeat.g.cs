@@ -26,6 +26,8 @@ public sealed class BrokerHeartbeatRequest : IMessage
 
     public List<string> Problems { get; set; } = [];
 
+    public sbyte Responsiveness { get; set; }
+
     public List<ReplicaLog>? ReplicaLogs { get; set; }
 
     public void Read(ref WireReader reader, short version)
@@ -57,6 +59,9 @@ public sealed class BrokerHeartbeatRequest : IMessage
                     for (var i = 0; i < countProblems; i++)
                         Problems.Add(reader.String(true));
                     break;
+                case 10001:
+                    Responsiveness = reader.Int8();
+                    break;
                 case 10100:
                     var countReplicaLogs = reader.ArrayCount(true, true);
                     ReplicaLogs = countReplicaLogs < 0 ? null : new(Math.Min(countReplicaLogs, WireReader.PreallocatedElements));
@@ -80,8 +85,9 @@ public sealed class BrokerHeartbeatRequest : IMessage
         var hasOfflineLogDirs = version >= 1 && OfflineLogDirs.Count > 0;
         var hasCordonedLogDirs = version == 2 && CordonedLogDirs is not null;
         var hasProblems = Problems.Count > 0;
+        var hasResponsiveness = Responsiveness != 0;
         var hasReplicaLogs = ReplicaLogs is not null;
-        writer.UnsignedVarint((hasOfflineLogDirs ? 1u : 0u) + (hasCordonedLogDirs ? 1u : 0u) + (hasProblems ? 1u : 0u) + (hasReplicaLogs ? 1u : 0u));
+        writer.UnsignedVarint((hasOfflineLogDirs ? 1u : 0u) + (hasCordonedLogDirs ? 1u : 0u) + (hasProblems ? 1u : 0u) + (hasResponsiveness ? 1u : 0u) + (hasReplicaLogs ? 1u : 0u));
         if (hasOfflineLogDirs)
         {
             var start = writer.BeginTag(0);
@@ -107,6 +113,12 @@ public sealed class BrokerHeartbeatRequest : IMessage
             writer.ArrayCount(Problems.Count, true);
             for (var i = 0; i < Problems.Count; i++)
                 writer.String(Problems[i], true);
+            writer.EndTag(start);
+        }
+        if (hasResponsiveness)
+        {
+            var start = writer.BeginTag(10001);
+            writer.Int8(Responsiveness);
             writer.EndTag(start);
         }
         if (hasReplicaLogs)

@@ -16,6 +16,8 @@ public sealed class FetchRequest : IMessage, IRecyclable
 
     public FetchReplica ReplicaState { get; set; } = new();
 
+    public bool IsStalled { get; set; }
+
     public int MaxWaitMs { get; set; }
 
     public int MinBytes { get; set; }
@@ -80,6 +82,9 @@ public sealed class FetchRequest : IMessage, IRecyclable
                     case 1 when version >= 15:
                         ReplicaState = reader.Struct<FetchReplica>(version);
                         break;
+                    case 10000 when version == 18:
+                        IsStalled = reader.Boolean();
+                        break;
                     default:
                         reader.Skip(size);
                         break;
@@ -124,7 +129,8 @@ public sealed class FetchRequest : IMessage, IRecyclable
         {
             var hasClusterId = ClusterId != null;
             var hasReplicaState = version >= 15 && !(ReplicaState.ReplicaId == -1 && ReplicaState.ReplicaEpoch == -1);
-            writer.UnsignedVarint((hasClusterId ? 1u : 0u) + (hasReplicaState ? 1u : 0u));
+            var hasIsStalled = version == 18 && IsStalled != false;
+            writer.UnsignedVarint((hasClusterId ? 1u : 0u) + (hasReplicaState ? 1u : 0u) + (hasIsStalled ? 1u : 0u));
             if (hasClusterId)
             {
                 var start = writer.BeginTag(0);
@@ -137,6 +143,12 @@ public sealed class FetchRequest : IMessage, IRecyclable
                 ReplicaState.Write(writer, version);
                 writer.EndTag(start);
             }
+            if (hasIsStalled)
+            {
+                var start = writer.BeginTag(10000);
+                writer.Boolean(IsStalled);
+                writer.EndTag(start);
+            }
         }
     }
 
@@ -145,6 +157,7 @@ public sealed class FetchRequest : IMessage, IRecyclable
         ClusterId = default;
         ReplicaId = -1;
         ReplicaState.Clear();
+        IsStalled = default;
         MaxWaitMs = default;
         MinBytes = default;
         MaxBytes = 0x7fffffff;

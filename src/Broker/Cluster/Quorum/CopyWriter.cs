@@ -1,0 +1,95 @@
+using Millrace.Core.Controller;
+using Millrace.Core.Model;
+
+namespace Millrace.Broker.Cluster.Quorum;
+
+/// <summary>
+/// Writes a member's <see cref="MetadataCopy"/> on the background loop, so that a hanging disk stops neither the
+/// heartbeats nor the controller. The controller's loop queues the changes.
+/// 1. The changes are written in order. Those that have waited together share one flush.
+/// 2. A backlog beyond its limit is dropped, and a snapshot then replaces the copy.
+/// </summary>
+internal sealed class CopyWriter(MetadataCopy copy, ILoop background)
+{
+    private const long MaxBacklogBytes = 64 << 20;
+
+    private readonly Lock _lock = new();
+    private Backlog? _backlog;
+    private long _snapshotEnd;
+
+    /// <summary>The end of the copy's newest snapshot, as of the last write. Thread-safe.</summary>
+    public Offset SnapshotEnd => new(Volatile.Read(ref _snapshotEnd));
+
+    public void Append(List<byte[]> batches) => Queue(backlog =>
+    {
+        backlog.Image = null;
+        backlog.Bytes += batches.Sum(batch => batch.Length);
+        if (backlog.IsDropped)
+            backlog.Batches.Clear();
+        else
+            backlog.Batches.AddRange(batches);
+    });
+
+    public void Install(SnapshotId id, byte[] file) => Queue(backlog =>
+    {
+        backlog.Batches.Clear();
+        backlog.Bytes = 0;
+        backlog.Image = null;
+        backlog.Snapshot = new StoredSnapshot(id, file);
+    });
+
+    /// <summary>Offers the image that follows all queued changes, in case a snapshot is due.</summary>
+    public void Offer(ClusterImage image, SnapshotId end) => Queue(backlog => backlog.Image = (image, end));
+
+    /// <summary>Calls back on the background loop with the newest snapshot; null if that is unreadable.</summary>
+    public void ReadSnapshot(Action<StoredSnapshot?> done) => background.Post(() =>
+        done(copy.NewestSnapshot is { } id && copy.TryRead(id) is { } file ? new(id, file) : null));
+
+    /// <summary>Writes all that is queued. Call on the background loop, or after that has stopped.</summary>
+    public void WriteBacklog()
+    {
+        Backlog? backlog;
+        lock (_lock)
+            (backlog, _backlog) = (_backlog, null);
+        if (backlog is null)
+            return;
+        if (backlog.Snapshot is { } snapshot)
+            copy.Install(snapshot.Id, snapshot.Bytes);
+        if (backlog.IsDropped)
+            copy.FallBehind();
+        else if (backlog.Batches.Count > 0)
+            copy.Append(backlog.Batches);
+        if (backlog.Image is var (image, end))
+            copy.SnapshotIfDue(image, end);
+        Volatile.Write(ref _snapshotEnd, copy.NewestSnapshot?.EndOffset.Value ?? 0);
+    }
+
+    private void Queue(Action<Backlog> change)
+    {
+        bool isFirst;
+        lock (_lock)
+        {
+            isFirst = _backlog is null;
+            change(_backlog ??= new Backlog());
+        }
+
+        if (isFirst)
+            background.Post(WriteBacklog);
+    }
+
+    /// <summary>What is to be written, in the order of the properties.</summary>
+    private sealed class Backlog
+    {
+        public StoredSnapshot? Snapshot { get; set; }
+
+        public List<byte[]> Batches { get; } = [];
+
+        public (ClusterImage Image, SnapshotId End)? Image { get; set; }
+
+        public long Bytes { get; set; }
+
+        public bool IsDropped => Bytes > MaxBacklogBytes;
+    }
+}
+
+internal sealed record StoredSnapshot(SnapshotId Id, byte[] Bytes);
