@@ -9,17 +9,16 @@ public sealed class CrashTests
     /// <summary>Leaves half of a second to the clients' backoffs.</summary>
     private const int FailoverMs = 500;
 
-    public static TheoryData<int> SomeSeeds => [1, 2, 3];
+    [Theory, ClassData(typeof(DrillSeeds))]
+    public void AKilledLeaderIsReplacedAtOnce(int seed) =>
+        Drill.AssertHolds(seed, drill => Kill(drill, drill.Leader));
 
-    [Theory, MemberData(nameof(SomeSeeds))]
-    public void AKilledLeaderIsReplacedAtOnce(int seed) => AssertHolds(seed, drill => Kill(drill, drill.Leader));
-
-    [Theory, MemberData(nameof(SomeSeeds))]
+    [Theory, ClassData(typeof(DrillSeeds))]
     public void AKilledControllerIsReplacedAtOnce(int seed) =>
-        AssertHolds(seed, drill => Kill(drill, drill.Controller));
+        Drill.AssertHolds(seed, drill => Kill(drill, drill.Controller));
 
-    [Theory, MemberData(nameof(SomeSeeds))]
-    public void ResetConnectionsAloneMoveNothing(int seed) => AssertHolds(seed, drill =>
+    [Theory, ClassData(typeof(DrillSeeds))]
+    public void ResetConnectionsAloneMoveNothing(int seed) => Drill.AssertHolds(seed, drill =>
     {
         var controller = drill.Controller;
         foreach (var other in drill.Others(controller))
@@ -28,16 +27,16 @@ public sealed class CrashTests
         Assert.Equal(controller, drill.Controller);
     });
 
-    [Theory, MemberData(nameof(SomeSeeds))]
-    public void ARefusedPortAloneMovesNothing(int seed) => AssertHolds(seed, drill =>
+    [Theory, ClassData(typeof(DrillSeeds))]
+    public void ARefusedPortAloneMovesNothing(int seed) => Drill.AssertHolds(seed, drill =>
     {
         var end = drill.World.Network.Reject(drill.Controller.Id, drill.Leader.Id);
         drill.NothingIsFenced(5000);
         end();
     });
 
-    [Theory, MemberData(nameof(SomeSeeds))]
-    public void AWrongSuspicionCostsAnElectionAndNoRecord(int seed) => AssertHolds(seed, SuspectWrongly);
+    [Theory, ClassData(typeof(DrillSeeds))]
+    public void AWrongSuspicionCostsAnElectionAndNoRecord(int seed) => Drill.AssertHolds(seed, SuspectWrongly);
 
     [Fact]
     public void IgnoredRefusalsAreFound() => Assert.Contains(
@@ -46,12 +45,6 @@ public sealed class CrashTests
     [Fact]
     public void ASuspicionThatReplacesTheElectionIsFound() =>
         Assert.Contains("two leaders", Drill.Run(1, SuspectWrongly, PlantedBug.RefusalReplacesElection));
-
-    private static void AssertHolds(int seed, Action<Drill> fault)
-    {
-        if (Drill.Run(seed, fault) is { } violation)
-            Assert.Fail(violation);
-    }
 
     private static void Kill(Drill drill, SimNode node)
     {

@@ -17,7 +17,9 @@ internal sealed class SimQuorum(Action<int, Action> after, Func<int, int> chance
     private readonly Dictionary<string, byte[]> _values = [];
     private readonly Dictionary<long, IReadOnlyList<StoreEntry>> _history = [];
     private readonly List<Watcher> _watchers = [];
+    private readonly List<Action> _held = [];
     private long _revision;
+    private int _stalls;
 
     /// <summary>Whether a node reaches a majority of the store's members now.</summary>
     public Func<int, bool> Reaches { get; set; } = _ => true;
@@ -44,6 +46,22 @@ internal sealed class SimQuorum(Action<int, Action> after, Func<int, int> chance
 
     /// <summary>A client for one process of a node. After it is disposed it calls back no more.</summary>
     public IQuorumStore Connect(int nodeId) => new Client(this, nodeId);
+
+    /// <summary>
+    /// Holds all calls, as when a majority of the members waits for its disks, until the action ends that. They then
+    /// take effect, although their callers may have given up. Stalls may overlap.
+    /// </summary>
+    public Action Stall()
+    {
+        _stalls++;
+        return () =>
+        {
+            if (--_stalls > 0)
+                return;
+            _held.ForEach(call => after(Delay(), call));
+            _held.Clear();
+        };
+    }
 
     /// <summary>Loses everything, as if all members' data were deleted.</summary>
     public void Wipe()
@@ -78,10 +96,18 @@ internal sealed class SimQuorum(Action<int, Action> after, Func<int, int> chance
         {
             if (!Reaches(client.NodeId))
                 return;
+            if (_stalls > 0)
+                _held.Add(Apply);
+            else
+                Apply();
+        });
+
+        void Apply()
+        {
             var result = apply();
             if (!isLost)
                 after(Delay(), () => Answer(Reaches(client.NodeId) ? result : none));
-        });
+        }
 
         void Answer(T result)
         {

@@ -10,7 +10,11 @@ namespace Millrace.Simulation.Cluster;
 /// </summary>
 internal sealed class Drill(World world)
 {
+    /// <summary>replica.lag.time.max.ms, which is longer than the reactions that drills demand.</summary>
+    public const int MaxLagMs = 10_000;
+
     private const int StepMs = 10;
+    private const int MaxWriteMs = 30_000;
 
     private readonly ClusterRun _run = new(world);
 
@@ -24,22 +28,45 @@ internal sealed class Drill(World world)
     public SimNode Leader => world.Nodes.Where(node => node != Controller)
         .MaxBy(node => node.Broker!.Topics.All.Count(replica => replica.IsLeader))!;
 
+    public static void AssertHolds(int seed, Action<Drill> fault)
+    {
+        if (Run(seed, fault) is { } violation)
+            Assert.Fail(violation);
+    }
+
     /// <summary>Returns the first violation; null if there is none.</summary>
     public static string? Run(int seed, Action<Drill> fault, PlantedBug bug = PlantedBug.None) => Seeds.OnThread(() =>
     {
         var world = new World(new Seed(seed, IsCluster: true), bug);
+        world.Scenario.Settings["replica.lag.time.max.ms"] = $"{MaxLagMs}";
         new Drill(world).Run(fault);
         return world.Failure is null ? null : $"seed {seed}: {world.Failure}\n{string.Join('\n', world.Trace.Last)}";
     });
 
+    /// <summary>The partitions that can spare a replica.</summary>
     public static IEnumerable<PartitionImage> Partitions(ClusterImage image) =>
-        image.Topics.InOrder().SelectMany(topic => topic.Partitions);
+        image.Topics.InOrder().SelectMany(topic => topic.Partitions).Where(CanSpareAReplica);
 
     public List<SimNode> Others(SimNode node) => [.. world.Nodes.Where(other => other != node)];
 
-    /// <summary>Whether all other nodes know that the node leads nothing and is in no ISR.</summary>
+    /// <summary>Whether all other nodes know that the node is in no ISR that can spare it.</summary>
     public bool IsReplaced(SimNode node) => Others(node).TrueForAll(other =>
         Partitions(other.Broker!.Image).All(partition => partition.HasLeader && !partition.Isr.Contains(node.Id)));
+
+    /// <summary>Begins a write with acks=all to each of the workload's partitions that can spare a replica.</summary>
+    public List<Task<bool>> WriteToAll() =>
+    [
+        .. world.Ledger.StableTopics.SelectMany(topic => world.Nodes[0].Broker!.Image.Find(topic.Id)!.Partitions
+            .Index().Where(it => CanSpareAReplica(it.Item))
+            .Select(it => new Producer(world, 98, allowsLoss: false).Probe(topic, it.Index, MaxWriteMs))),
+    ];
+
+    /// <summary>Each of those partitions must acknowledge a write within the limit.</summary>
+    public void TakesWrites(int limitMs)
+    {
+        var writes = WriteToAll();
+        Within(limitMs, () => writes.TrueForAll(it => it is { IsCompleted: true, Result: true }), "a write waits");
+    }
 
     /// <summary>Lets time pass until the condition holds, which must be within the limit.</summary>
     public void Within(int limitMs, Func<bool> isReached, string otherwise)
@@ -69,6 +96,8 @@ internal sealed class Drill(World world)
         durationMs,
         () => world.Nodes.All(node => node.Broker!.Image.Brokers.Unfenced.Count() == world.Nodes.Count),
         "a broker is fenced without need");
+
+    private static bool CanSpareAReplica(PartitionImage partition) => partition.Replicas.Length >= 3;
 
     private void Run(Action<Drill> fault)
     {

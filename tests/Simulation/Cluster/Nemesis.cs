@@ -59,6 +59,9 @@ internal sealed class Nemesis
     {
         switch (fault)
         {
+            case ClusterFault.Partition when Chance.Next(4) == 0:
+                StallLink(node, AnyNode());
+                break;
             case ClusterFault.Partition:
                 Partition(node);
                 break;
@@ -90,6 +93,9 @@ internal sealed class Nemesis
                 node.Say("is asked to stop");
                 node.Broker.Leave();
                 break;
+            case ClusterFault.StoreAway when Chance.Next(3) == 0:
+                StallStore();
+                break;
             case ClusterFault.StoreAway:
                 DisturbStore();
                 break;
@@ -98,6 +104,9 @@ internal sealed class Nemesis
                 break;
             case ClusterFault.BrokenConnection:
                 node.Broker!.Sockets.BreakAConnection();
+                break;
+            case ClusterFault.SlowDisk when Chance.Next(2) == 0:
+                HangDisks(Chance.Next(4) == 0 ? _world.Nodes : [node]);
                 break;
             case ClusterFault.SlowDisk:
                 StallDisk(node);
@@ -130,6 +139,21 @@ internal sealed class Nemesis
         _world.Sometimes.Count(cutsIn && cutsOut ? Rare.Partitioned : Rare.PartitionedOneWay);
         var links = inside.SelectMany(_ => outside, (from, to) => (from, to)).ToList();
         Cut(what, [.. links.Where(_ => cutsOut), .. links.Where(_ => cutsIn).Select(link => (link.to, link.from))]);
+    }
+
+    /// <summary>One link holds its bytes, while both nodes reach everything else.</summary>
+    private void StallLink(SimNode from, SimNode to)
+    {
+        _world.Sometimes.Count(Rare.LinkStalled);
+        Cut($"{from.Id} <-> {to.Id}", [(from.Id, to.Id), (to.Id, from.Id)]);
+    }
+
+    private void StallStore()
+    {
+        var stallMs = Duration();
+        _world.Sometimes.Count(Rare.StoreStalled);
+        _world.Trace.Line($"store: stalls for {stallMs} ms");
+        After(stallMs, _members.Store.Stall());
     }
 
     private void Cut(string what, List<(int From, int To)> links)
@@ -174,6 +198,17 @@ internal sealed class Nemesis
         var stallMs = Duration();
         node.Broker!.StalledUntil[lane] = _world.Time.Now + stallMs;
         Note(Rare.DiskStalled, node, $"its {lane} work waits {stallMs} ms for the disk");
+    }
+
+    /// <summary>Each disk hangs for its own time, mostly beyond the timeout of a flush.</summary>
+    private void HangDisks(IEnumerable<SimNode> nodes)
+    {
+        foreach (var node in nodes)
+        {
+            var hangMs = Chance.Next(2000, MaxDurationMs);
+            node.Broker!.HangDisk(hangMs);
+            Note(Rare.DiskStalled, node, $"its disk hangs for {hangMs} ms");
+        }
     }
 
     /// <summary>The disk returns errors until an operator restarts the node.</summary>

@@ -4,6 +4,7 @@ using Millrace.Broker.Coordinators;
 using Millrace.Broker.Network;
 using Millrace.Core.Log;
 using Millrace.Core.Log.Segments;
+using Millrace.Core.Model;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Records;
 using Millrace.Protocol.Wire;
@@ -42,6 +43,9 @@ internal enum PlantedBug
     OwnershipIgnored,
     RefusalsAreIgnored,
     RefusalReplacesElection,
+    FlushesAreNotTimed,
+    StaleNodeKeepsClients,
+    EveryStallIsFenced,
 }
 
 /// <summary>Parts that do a thing wrong, as a wrong line in the log or in a coordinator would.</summary>
@@ -124,7 +128,10 @@ internal static class PlantedBugs
             where T : IMessage, new() => handlers[key] = new WrongHandler<T>(handlers[key], change);
     }
 
-    /// <summary>A controller that takes a restarted broker's logs for whole, or after a rebuild for empty.</summary>
+    /// <summary>
+    /// A controller that takes a restarted broker's logs for whole, or after a rebuild for empty, or that fences a
+    /// stalled broker whatever depends on it.
+    /// </summary>
     public static RequestDispatcher Into(PlantedBug bug, RequestDispatcher controller)
     {
         if (bug == PlantedBug.RestoredDiskIsTrusted)
@@ -144,6 +151,15 @@ internal static class PlantedBugs
                     log.EndOffset = log.HighWatermark = 0;
                     log.Epochs = [];
                 }
+            });
+        }
+
+        if (bug == PlantedBug.EveryStallIsFenced)
+        {
+            Rewrite<BrokerHeartbeatRequest>(ApiKey.BrokerHeartbeat, request =>
+            {
+                request.WantFence |= request.Responsiveness == (sbyte)Responsiveness.Stalled;
+                request.Responsiveness = (sbyte)Responsiveness.Normal;
             });
         }
 

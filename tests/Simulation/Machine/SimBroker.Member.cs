@@ -24,6 +24,9 @@ internal sealed partial class SimBroker
     /// <summary>The active controller as this node knows it; -1 without a quorum.</summary>
     public int ControllerId => IsDead ? -1 : _parts?.Metadata.ControllerId ?? -1;
 
+    /// <summary>Why clients should not be sent to it; null if they may.</summary>
+    public string? NotReady => _member!.NotReady;
+
     public VoterList? Voters => _parts?.Metadata.Voters;
 
     /// <summary>Begins to join the cluster.</summary>

@@ -2,6 +2,7 @@ using System.Net;
 using Millrace.Base;
 using Millrace.Broker;
 using Millrace.Broker.Cluster;
+using Millrace.Broker.Cluster.Lifecycle;
 using Millrace.Broker.Hosting;
 using Millrace.Broker.Network;
 using Millrace.Broker.Partitions;
@@ -80,6 +81,17 @@ internal sealed partial class SimBroker
 
     private (string, string, int, short) Endpoint => (_listener.Name, _listener.Advertised.Host, ClientPort, 0);
 
+    /// <summary>Whether a log waits for a flush.</summary>
+    public bool IsFlushing => _flushQueue.IsBusy;
+
+    /// <summary>Stops all work that uses the disk. The background loop is among it, since it stores the metadata.
+    /// </summary>
+    public void HangDisk(int durationMs)
+    {
+        foreach (var lane in (Lane[])[Lane.Flushes, Lane.Maintenance, Lane.Cleaner, Lane.Background])
+            StalledUntil[lane] = _world.Time.Now + durationMs;
+    }
+
     /// <summary>Whether a lane stands still; if so, the action is called when it may continue.</summary>
     public bool Defers(Lane lane, Action resume)
     {
@@ -136,6 +148,10 @@ internal sealed partial class SimBroker
         if (notice.IsAudit || Node.Faults.IsStopped)
             return;
         Told.Add(notice.Text);
+        if (notice.Problem is { Kind: DiskWatch.Kind })
+            _world.Sometimes.Count(Rare.StallReported);
+        if (notice.Problem is { Kind: MetadataWatch.Kind })
+            _world.Sometimes.Count(Rare.ClientsTurnedAway);
         Node.Say($"logs: {notice}");
         _world.Tiering?.OnLogged(notice.Text);
 
@@ -242,6 +258,7 @@ internal sealed partial class SimBroker
         ],
         new ConnectionSetup(dispatcher, new ConnectionLimits(), Log)
         {
+            Gate = listener == _listener && _world.Bug != PlantedBug.StaleNodeKeepsClients ? _parts!.Gate : null,
             Observer = (request, _, _, _) => _world.Answering(this, request),
         });
 }

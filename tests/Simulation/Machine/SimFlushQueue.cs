@@ -1,4 +1,5 @@
 using Millrace.Broker.Partitions;
+using Millrace.Core.Model;
 
 namespace Millrace.Simulation.Machine;
 
@@ -14,6 +15,11 @@ internal sealed class SimFlushQueue(World world, SimBroker broker) : IFlushQueue
     private const int FlushingAndWanted = 3;
 
     private readonly Queue<Partition> _waiting = new();
+    private long _flushes;
+
+    public bool IsBusy => _waiting.Count > 0;
+
+    public long OldestFlush => IsBusy && world.Bug != PlantedBug.FlushesAreNotTimed ? _flushes + 1 : StallTimer.Idle;
 
     public void Enqueue(Partition partition)
     {
@@ -49,6 +55,7 @@ internal sealed class SimFlushQueue(World world, SimBroker broker) : IFlushQueue
 
     private void Flush(Partition partition)
     {
+        _flushes++;
         partition.FlushState = Flushing;
         partition.Flush();
         if (partition.TakeFailure() is { } notice)

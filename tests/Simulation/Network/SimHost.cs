@@ -12,6 +12,8 @@ internal sealed class SimHost(World world, int machine) : IDialer
     private readonly List<SimPipe> _pipes = [];
     private readonly List<int> _ports = [];
 
+    public bool HasClients => _pipes.Exists(pipe => !pipe.IsClosed && pipe.To == SimNetwork.Clients);
+
     private bool ReportsRefusals => world.Bug != PlantedBug.RefusalsAreIgnored;
 
     /// <summary>Serves the listener's clients with real connections, on the loops in turn.</summary>
