@@ -21,6 +21,8 @@ public sealed partial record Compatibility
         ["remote.log.shutdown.timeout.ms"] = "5000",
     };
 
+    private static readonly Dictionary<string, string> SettingsOf07 = new() { ["sql.listeners"] = "127.0.0.1:9432" };
+
     private static readonly Dictionary<string, string> NoSettings = [];
 
     private readonly Release _release;
@@ -60,7 +62,8 @@ public sealed partial record Compatibility
     public string? StoredName => _release == Current._release ? null : Name;
 
     /// <summary>The server's settings that have another default than their definition.</summary>
-    public IReadOnlyDictionary<string, string> SettingDefaults => IsAtLeast(Release.V05) ? NoSettings : SettingsOf03;
+    public IReadOnlyDictionary<string, string> SettingDefaults =>
+        OpensSqlPort ? SettingsOf07 : IsAtLeast(Release.V05) ? NoSettings : SettingsOf03;
 
     /// <summary>Null if the setting has no such value.</summary>
     public static Compatibility? Find(string name) =>
@@ -73,6 +76,11 @@ public sealed partial record Compatibility
     /// <param name="stored">The object's <see cref="StoredName"/>.</param>
     public Compatibility OfObject(string? stored) =>
         Find(stored ?? "") ?? (_release > Current._release ? Current : this);
+
+    /// <summary>What a new object stores on a server with this setting.</summary>
+    /// <param name="chosen">The object's own option; null if it has none.</param>
+    public string? NameToStore(string? chosen) => chosen is null ? StoredName
+        : Find(chosen) is { StoredName: null } && OfObject(stored: null).StoredName is null ? null : chosen;
 
     private bool IsAtLeast(Release release) => _release >= release;
 }

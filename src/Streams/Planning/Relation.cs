@@ -170,6 +170,9 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     /// <summary>That of a view's query; null if it has the meaning of the query that reads it.</summary>
     internal Meaning? Meaning { get; init; }
 
+    /// <summary>Whether a view that is not materialized takes the zone that its reader has set.</summary>
+    internal bool UsesSessionZone { get; init; }
+
     /// <summary>Why a view can no longer be planned. It then has the columns that it was defined with, and no inputs.
     /// </summary>
     internal SqlException? Problem { get; init; }
@@ -218,7 +221,7 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     /// <summary>A topic that its source does not write would look like a table without rows.</summary>
     internal void RequireWrittenTopic(Position at = default)
     {
-        if (Source is not null && Connector() is { HasOnlyRowEvents: true })
+        if (Source is not null && Connector() is { HasOnlyRowEvents: true, OmitsTopics: false })
             throw SqlException.Unsupported(
                 $"reading the topic of \"{Name}\", whose source has the option events or partitions,", at,
                 "Create a materialized view of only that table, and read the view.");
@@ -226,7 +229,7 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
             return;
         var source = Source is null ? "NAME" : SqlType.Quote(Source);
         throw new SqlException(SqlState.NotInPrerequisiteState,
-            $"the statement needs the topic of \"{Name}\", but connector {capture.Name} writes no topics", at)
+            $"the statement needs the topic of \"{Name}\", but connector {capture.Name} writes no topics for it", at)
         {
             Hint = $"Read a materialized view of the source, or run ALTER SOURCE {source} SET (no_topics = false);",
         };

@@ -24,6 +24,8 @@ public interface ICaptures
 
     /// <exception cref="Values.SqlException">The database cannot be reached.</exception>
     internal Task<ISourceDatabase> OpenDatabaseAsync(CatalogEntry source, CancellationToken cancellation);
+
+    internal Task<ISourceRows> OpenRowsAsync(CatalogEntry source, CancellationToken cancellation);
 }
 
 /// <summary>What a statement needs of a source.</summary>
@@ -55,6 +57,6 @@ public sealed record PlannedCapture(SourceCapture Capture, string Database, bool
 
     public required IReadOnlyList<string> Warnings { get; init; }
 
-    /// <summary>Creates the connector, or claims the one that exists.</summary>
-    public required Func<Task> Start { get; init; }
+    /// <summary>Creates the connector, or claims the one that exists, for the source with an id.</summary>
+    public required Func<string, Task> Start { get; init; }
 }
