@@ -1,39 +1,43 @@
 using System.Diagnostics;
 using Confluent.Kafka;
 using Millrace.Bench.Compare;
+using Millrace.Integration.Faults;
 using Millrace.Shared;
 
 namespace Millrace.Load.Table;
 
 /// <summary>
-/// Measures the time from kill -9 of a partition's leader until a producer's next record is acknowledged, on three
-/// nodes with default settings.
+/// Measures the time from kill -9 of a partition's leader, or from a hang of its disk, until a producer's next record
+/// is acknowledged, on three nodes with default settings.
 /// </summary>
 internal static class FailoverPart
 {
     private const string Seconds = "s";
-    private const string Controller = "the active controller";
-    private const double GoalSeconds = 5;
+
+    private static readonly Fault[] Faults =
+    [
+        new("kill -9 of a broker", IsOfController: false, IsHang: false, GoalSeconds: 1),
+        new("kill -9 of the active controller", IsOfController: true, IsHang: false, GoalSeconds: 1),
+        new("a broker's disk hangs", IsOfController: false, IsHang: true, GoalSeconds: 6),
+        new("the active controller's disk hangs", IsOfController: true, IsHang: true, GoalSeconds: 6),
+    ];
 
     public static async Task RunAsync(Report report)
     {
         await using var cluster = await MillraceCluster.Start();
-        string[] roles = ["a broker", Controller];
-        var results = report.Alternate(roles, role => Kill(cluster, role == Controller).GetAwaiter().GetResult());
-        foreach (var (role, result) in roles.Zip(results))
+        var results = report.Alternate(Faults, fault => Measure(cluster, fault).GetAwaiter().GetResult());
+        foreach (var (fault, result) in Faults.Zip(results))
         {
-            var workload = $"Failover after kill -9 of {role}, s";
-            report.Add(new Row(workload, result[Seconds], null) { ValueAtMost = GoalSeconds });
+            var workload = $"Failover after {fault.Name}, s";
+            report.Add(new Row(workload, result[Seconds], null) { ValueAtMost = fault.GoalSeconds });
+            report.Note($"The longest failover after {fault.Name} took {result[Seconds].Max:0.0} s.");
         }
-
-        report.Note($"The longest failover took {results.Max(result => result[Seconds].Max):0.0} s.");
     }
 
-    private static async Task<Figure[]> Kill(MillraceCluster cluster, bool isController)
+    private static async Task<Figure[]> Measure(MillraceCluster cluster, Fault fault)
     {
         var cancellation = TestContext.Current.CancellationToken;
-        var victim = cluster.Nodes.First(
-            node => isController ? node == cluster.Controller : node != cluster.Controller);
+        var victim = cluster.Nodes.First(node => (node == cluster.Controller) == fault.IsOfController);
 
         // Short backoffs keep the client's own delays out of the figure.
         var config = new ProducerConfig
@@ -53,13 +57,22 @@ internal static class FailoverPart
         await producer.ProduceAsync(topic, new() { Value = "before" }, cancellation);
         Assert.Equal(victim.Id, admin.GetMetadata(topic, TimeSpan.FromSeconds(30)).Topics[0].Partitions[0].Leader);
 
-        var watch = Stopwatch.StartNew();
-        await victim.Kill();
-        var after = await producer.ProduceAsync(topic, new() { Value = "after" }, cancellation);
-        var seconds = watch.Elapsed.TotalSeconds;
+        double seconds;
+        await using (fault.IsHang ? await Strace.HangDisk(victim) : null)
+        {
+            var watch = Stopwatch.StartNew();
+            if (!fault.IsHang)
+                await victim.Kill();
+            var after = await producer.ProduceAsync(topic, new() { Value = "after" }, cancellation);
+            seconds = watch.Elapsed.TotalSeconds;
+            Assert.Equal(1, after.Offset.Value);
+        }
 
-        Assert.Equal(1, after.Offset.Value);
-        await victim.Start();
+        await cluster.StartAll();
+        await ChildProcess.Run(
+            "", MillraceServer.Program, "cluster", "status", "--wait", "120", "--bootstrap", cluster.Bootstrap);
         return [new(Seconds, seconds)];
     }
+
+    private sealed record Fault(string Name, bool IsOfController, bool IsHang, double GoalSeconds);
 }
