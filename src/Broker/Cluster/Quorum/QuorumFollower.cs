@@ -31,6 +31,7 @@ internal sealed class QuorumFollower(
     private Instant _watchedAt;
     private Instant _readAt;
     private bool _isFetching;
+    private SnapshotDownload? _download;
     private Offset _storeEnd = Offset.None;
     private byte[]? _lastHeader = copy.LastHeader;
 
@@ -193,10 +194,14 @@ internal sealed class QuorumFollower(
         var from = EndOffset;
         if (Snapshot is { } snapshot && snapshot.Id.EndOffset > from)
         {
-            store.Read(snapshot.Prefix, QuorumKeys.After(snapshot.Prefix), snapshot.Pieces, range =>
+            if (_download?.Snapshot != snapshot)
+                _download = new SnapshotDownload(store, snapshot);
+            _download.Continue(file =>
             {
-                if (range?.Entries.Count == snapshot.Pieces && snapshot.Id.EndOffset > EndOffset)
-                    Install(snapshot.Id, range.Entries);
+                if (snapshot.Id.EndOffset <= EndOffset)
+                    _download = null;
+                else if (file is not null)
+                    Install(snapshot.Id, file);
                 Fetched(from);
             });
             return;
@@ -217,14 +222,12 @@ internal sealed class QuorumFollower(
             Fetch();
     }
 
-    private void Install(SnapshotId id, IReadOnlyList<StoreEntry> pieces)
+    private void Install(SnapshotId id, byte[] file)
     {
-        using var file = new MemoryStream(pieces.Sum(piece => piece.Value.Length));
-        foreach (var piece in pieces)
-            file.Write(piece.Value);
+        _download = null;
         (EndOffset, LastEpoch) = (id.EndOffset, id.Epoch);
         _lastHeader = null;
-        observer.OnSnapshot(id, file.GetBuffer());
+        observer.OnSnapshot(id, file);
         observer.OnProgress();
     }
 

@@ -142,6 +142,8 @@ internal sealed record SnapshotRecord(SnapshotId Id, string Upload, int Pieces)
 
     public string Prefix => $"{QuorumKeys.Snapshots}{Upload}/";
 
+    public string KeyOf(int piece) => $"{Prefix}{piece:D6}";
+
     public static SnapshotRecord Of(byte[] value)
     {
         var it = QuorumKeys.Decode(value, 4);

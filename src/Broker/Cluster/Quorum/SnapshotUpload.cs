@@ -30,7 +30,7 @@ internal static class SnapshotUpload
             }
 
             var piece = file[(number * PieceBytes)..Math.Min(file.Length, (number + 1) * PieceBytes)];
-            var write = last with { Puts = [new($"{snapshot.Prefix}{number:D6}", piece)], Deletes = [] };
+            var write = last with { Puts = [new(snapshot.KeyOf(number), piece)], Deletes = [] };
             store.Write(write, outcome =>
             {
                 if (outcome == WriteOutcome.Applied)
