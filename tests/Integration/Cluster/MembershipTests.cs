@@ -4,6 +4,7 @@ using System.IO.Compression;
 using System.Net;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
+using Millrace.Integration.Commands;
 using Millrace.Integration.Faults;
 using Millrace.Shared;
 
@@ -35,6 +36,9 @@ public sealed class MembershipTests
             FaultRun.Report($"Writes resumed {watch.ElapsedMilliseconds} ms after kill -9 of the controller.");
             dead.Wipe();
             await dead.Start();
+
+            // A wiped voter is ready, and can be in sync, before its new etcd member votes.
+            await new CommandLine(dead.Bootstrap).Run("cluster status --wait 120");
         }
 
         await InSync(cluster, admin, "t");
