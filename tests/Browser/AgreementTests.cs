@@ -24,14 +24,14 @@ public sealed class AgreementTests(Chromium chromium)
     {
         PrivatePostgres.Require();
         await using var postgres = await PrivatePostgres.StartAsync();
-        await using var server = _server = await MillraceServer.Start();
+        await using var server = _server = await MillraceServer.Start("--compatibility", "0.7");
         using var http = SecuredHttp.Client($"http://{server.Http}");
         await CreateObjectsAsync(postgres, http);
         _page = await chromium.OpenAsync($"http://{server.Http}/ui");
         await Expect(_page.GetByText("Write rate")).ToBeVisibleAsync();
         await AwaitAgreementAsync();
 
-        await http.Send("POST /topics/junk/records", """{"value":"no row"}""");
+        await ChildProcess.Run("no row\n", MillraceServer.Program, "produce", "junk", "-b", server.Bootstrap);
         await AwaitAgreementAsync("connector loader");
 
         await postgres.SqlAsync("shop", "UPDATE t SET v = 0");
@@ -68,15 +68,15 @@ public sealed class AgreementTests(Chromium chromium)
         await postgres.SqlAsync("events", "CREATE TABLE e (id int PRIMARY KEY)");
         var url = $"postgresql://postgres@127.0.0.1:{postgres.Port}";
         Assert.Equal(0, (await RunAsync("replicate", $"{url}/shop", $"{url}/copy")).Code);
-        Assert.Equal(0, (await RunAsync("stream", $"{url}/events")).Code);
+        Assert.Equal(0, (await RunAsync("stream", $"{url}/events", "--name", "events")).Code);
         var (status, body) = await http.Send("POST /sql", $"""
             CREATE SOURCE shop FROM '{url}/shop' FOR ALL TABLES;
             CREATE SOURCE events FROM '{url}/events' FOR ALL TABLES;
             CREATE MATERIALIZED VIEW parts AS SELECT id, 100 / v AS part FROM t;
-            CREATE MATERIALIZED VIEW counted AS SELECT count(*) FROM e;
-            CREATE STREAM junk (id int)
+            CREATE MATERIALIZED VIEW counted AS SELECT count(*) FROM e
             """);
         Assert.True(status == HttpStatusCode.OK, body);
+        await ChildProcess.Run("", MillraceServer.Program, "topic", "create", "junk", "-b", _server.Bootstrap);
         (status, body) = await http.Send("PUT /connectors/loader/config", JsonSerializer.Serialize(
             new Dictionary<string, string>
             {
