@@ -73,7 +73,10 @@ internal sealed class BrokerParts
             Quotas = _quotas,
             Log = log,
         };
-        _publishing = new PublishingQueue(background, Metadata, _publisher, Directories, log);
+        _publishing = new PublishingQueue(background, Metadata, _publisher, Directories, log)
+        {
+            StoreRecords = _control.StoreRecords,
+        };
         Telemetry = new ClientTelemetry(Metadata, machine.Randomness, settings[BrokerConfigs.TelemetryMaxBytes]);
     }
 
@@ -96,6 +99,9 @@ internal sealed class BrokerParts
 
     public ControllerChannel Channel => _control.Channel;
 
+    /// <summary>The gate of the clients' listeners; null on a single node.</summary>
+    public ClientGate? Gate => _control.Gate;
+
     public CoordinatorParts Coordinators { get; }
 
     public ClientTelemetry Telemetry { get; }
@@ -111,8 +117,8 @@ internal sealed class BrokerParts
     public ClusterMember Join(MemberStart host) => _control.Join(host, _publishing, Topics);
 
     /// <summary>The APIs of a voter's controller listener.</summary>
-    public RequestDispatcher ControllerApis() =>
-        ControllerApiTable.Dispatcher(Metadata, Channel, _machine.Cluster!.Settings, _control.Recovery!, AccessControl);
+    public RequestDispatcher ControllerApis() => ControllerApiTable.Dispatcher(
+        Metadata, Channel, _machine.Cluster!.Settings, _control.Recovery!, _control.Crashes!, AccessControl);
 
     /// <summary>Starts the periodic background tasks.</summary>
     public void StartTasks()

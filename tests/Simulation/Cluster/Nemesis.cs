@@ -59,6 +59,9 @@ internal sealed class Nemesis
     {
         switch (fault)
         {
+            case ClusterFault.Partition when Chance.Next(4) == 0:
+                StallLink(node, AnyNode());
+                break;
             case ClusterFault.Partition:
                 Partition(node);
                 break;
@@ -90,11 +93,20 @@ internal sealed class Nemesis
                 node.Say("is asked to stop");
                 node.Broker.Leave();
                 break;
+            case ClusterFault.StoreAway when Chance.Next(3) == 0:
+                StallStore();
+                break;
             case ClusterFault.StoreAway:
                 DisturbStore();
                 break;
+            case ClusterFault.BrokenConnection when Chance.Next(3) > 0:
+                FeignCrash(node);
+                break;
             case ClusterFault.BrokenConnection:
                 node.Broker!.Sockets.BreakAConnection();
+                break;
+            case ClusterFault.SlowDisk when Chance.Next(2) == 0:
+                HangDisks(Chance.Next(4) == 0 ? _world.Nodes : [node]);
                 break;
             case ClusterFault.SlowDisk:
                 StallDisk(node);
@@ -129,6 +141,21 @@ internal sealed class Nemesis
         Cut(what, [.. links.Where(_ => cutsOut), .. links.Where(_ => cutsIn).Select(link => (link.to, link.from))]);
     }
 
+    /// <summary>One link holds its bytes, while both nodes reach everything else.</summary>
+    private void StallLink(SimNode from, SimNode to)
+    {
+        _world.Sometimes.Count(Rare.LinkStalled);
+        Cut($"{from.Id} <-> {to.Id}", [(from.Id, to.Id), (to.Id, from.Id)]);
+    }
+
+    private void StallStore()
+    {
+        var stallMs = Duration();
+        _world.Sometimes.Count(Rare.StoreStalled);
+        _world.Trace.Line($"store: stalls for {stallMs} ms");
+        After(stallMs, _members.Store.Stall());
+    }
+
     private void Cut(string what, List<(int From, int To)> links)
     {
         _world.Trace.Line($"network: cuts {what}");
@@ -138,6 +165,14 @@ internal sealed class Nemesis
             _world.Trace.Line($"network: heals {what}");
             heals.ForEach(heal => heal());
         });
+    }
+
+    /// <summary>A live node looks crashed to some or all others. Its clients and the store still reach it.</summary>
+    private void FeignCrash(SimNode node)
+    {
+        var isTotal = Chance.Next(2) == 0;
+        var misled = _world.Nodes.Where(other => other != node && (isTotal || Chance.Next(2) == 0)).ToList();
+        After(Duration(), _members.FeignCrash(node, misled));
     }
 
     private void DisturbStore()
@@ -163,6 +198,17 @@ internal sealed class Nemesis
         var stallMs = Duration();
         node.Broker!.StalledUntil[lane] = _world.Time.Now + stallMs;
         Note(Rare.DiskStalled, node, $"its {lane} work waits {stallMs} ms for the disk");
+    }
+
+    /// <summary>Each disk hangs for its own time, mostly beyond the timeout of a flush.</summary>
+    private void HangDisks(IEnumerable<SimNode> nodes)
+    {
+        foreach (var node in nodes)
+        {
+            var hangMs = Chance.Next(2000, MaxDurationMs);
+            node.Broker!.HangDisk(hangMs);
+            Note(Rare.DiskStalled, node, $"its disk hangs for {hangMs} ms");
+        }
     }
 
     /// <summary>The disk returns errors until an operator restarts the node.</summary>

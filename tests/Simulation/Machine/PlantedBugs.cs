@@ -4,6 +4,7 @@ using Millrace.Broker.Coordinators;
 using Millrace.Broker.Network;
 using Millrace.Core.Log;
 using Millrace.Core.Log.Segments;
+using Millrace.Core.Model;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Records;
 using Millrace.Protocol.Wire;
@@ -40,6 +41,11 @@ internal enum PlantedBug
     OnlyRolledSegmentsAreUploaded,
     CommitsAreNotPaused,
     OwnershipIgnored,
+    RefusalsAreIgnored,
+    RefusalReplacesElection,
+    FlushesAreNotTimed,
+    StaleNodeKeepsClients,
+    EveryStallIsFenced,
 }
 
 /// <summary>Parts that do a thing wrong, as a wrong line in the log or in a coordinator would.</summary>
@@ -122,7 +128,10 @@ internal static class PlantedBugs
             where T : IMessage, new() => handlers[key] = new WrongHandler<T>(handlers[key], change);
     }
 
-    /// <summary>A controller that takes a restarted broker's logs for whole, or after a rebuild for empty.</summary>
+    /// <summary>
+    /// A controller that takes a restarted broker's logs for whole, or after a rebuild for empty, or that fences a
+    /// stalled broker whatever depends on it.
+    /// </summary>
     public static RequestDispatcher Into(PlantedBug bug, RequestDispatcher controller)
     {
         if (bug == PlantedBug.RestoredDiskIsTrusted)
@@ -145,6 +154,15 @@ internal static class PlantedBugs
             });
         }
 
+        if (bug == PlantedBug.EveryStallIsFenced)
+        {
+            Rewrite<BrokerHeartbeatRequest>(ApiKey.BrokerHeartbeat, request =>
+            {
+                request.WantFence |= request.Responsiveness == (sbyte)Responsiveness.Stalled;
+                request.Responsiveness = (sbyte)Responsiveness.Normal;
+            });
+        }
+
         return controller;
 
         void Rewrite<T>(ApiKey key, Action<T> change)
@@ -152,12 +170,16 @@ internal static class PlantedBugs
             Handlers(controller)[(int)key] = new WrongHandler<T>(Handlers(controller)[(int)key]!, change);
     }
 
-    /// <summary>A follower that cannot reach its leader takes over without an election.</summary>
+    /// <summary>A follower that cannot reach its leader, or is refused by it, takes over without an election.</summary>
     public static void Promote(World world, SimBroker broker)
     {
         var id = broker.Node.Id;
-        foreach (var replica in broker.Topics.Open.Where(it => !world.Network.Reaches(id, it.Image.Leader)))
+        foreach (var replica in broker.Topics.Open.Where(it => SeemsDead(it.Image.Leader)))
             replica.Assign(replica.Image with { Leader = id }, replica.ReplicaSettings);
+
+        bool SeemsDead(int leader) => world.Bug == PlantedBug.RefusalReplacesElection
+            ? world.Network.Rejects(id, leader)
+            : !world.Network.Reaches(id, leader);
     }
 
     private static sbyte ReleaseAccepted(sbyte type) => type == 1 ? (sbyte)2 : type;
