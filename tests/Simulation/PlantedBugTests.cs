@@ -52,6 +52,12 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     public void IsFoundByARestore(string bug, string violation, int seed) =>
         AssertFound(bug, violation, Seed.Restoring(seed));
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void WrongFencingIsFoundByQuickClients(bool isCluster) => AssertFound(
+        "NextEndIsFenced", "a legal EndTxn has failed with ProducerFenced", new Seed(1, isCluster) { IsQuick = true });
+
     private void AssertFound(string bug, string violation, Seed first)
     {
         var found = Seeds.FirstToFind(Enum.Parse<PlantedBug>(bug), violation, first, MaxSeeds);

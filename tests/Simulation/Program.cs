@@ -19,16 +19,19 @@ if (rest is ["--scale", var brokers, var partitions])
     return 0;
 }
 
+var isQuick = rest is ["--quick", ..];
+rest = isQuick ? rest[1..] : rest;
 var isRestored = rest is ["--restored", ..];
 var isTiered = isRestored || rest is ["--tiered", ..];
 var isCluster = isTiered || rest is ["--cluster", ..];
 rest = isCluster ? rest[1..] : rest;
+var kind = new Seed(0, isCluster, isTiered, isRestored) { IsQuick = isQuick };
 if (rest is [var one] && int.TryParse(one, CultureInfo.InvariantCulture, out var seed))
-    return Seeds.Replay(new Seed(seed, isCluster, isTiered, isRestored), Console.Out.WriteLine) ? 0 : 1;
+    return Seeds.Replay(kind with { Number = seed }, Console.Out.WriteLine) ? 0 : 1;
 if (rest is ["--find", var bug, var violation, var start])
 {
     const int MaxSeeds = 1000;
-    var firstSeed = new Seed(int.Parse(start, CultureInfo.InvariantCulture), isCluster, isTiered, isRestored);
+    var firstSeed = kind with { Number = int.Parse(start, CultureInfo.InvariantCulture) };
     var found = Seeds.FirstToFind(Enum.Parse<PlantedBug>(bug), violation, firstSeed, MaxSeeds);
     Console.WriteLine(found is null ? $"None of {MaxSeeds} seeds finds it." : $"seed {found.Value.Seed}");
     return found is null ? 1 : 0;
@@ -38,7 +41,7 @@ if (rest is ["--seeds", var count, .. var more] && int.TryParse(count, CultureIn
 {
     var from = more is ["--from", var first] ? int.Parse(first, CultureInfo.InvariantCulture) : 1;
     var watch = Stopwatch.StartNew();
-    var result = Seeds.Run(new Seed(from, isCluster, isTiered, isRestored), seeds);
+    var result = Seeds.Run(kind with { Number = from }, seeds);
     Console.WriteLine(result.Sometimes);
     foreach (var failure in result.Failures)
         Console.WriteLine(failure);
@@ -52,5 +55,5 @@ if (rest is ["--seeds", var count, .. var more] && int.TryParse(count, CultureIn
 Console.Error.WriteLine(
     "usage: sim [--cluster] SEED | sim [--cluster] --seeds N [--from S] | sim --scale BROKERS PARTITIONS"
     + " | sim [--cluster] --find BUG VIOLATION FROM. --tiered is --cluster with remote storage,"
-    + " and --restored also loses and restores that cluster.");
+    + " and --restored also loses and restores that cluster. --quick before --cluster runs clients without pauses.");
 return 2;

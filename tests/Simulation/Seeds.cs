@@ -6,11 +6,15 @@ namespace Millrace.Simulation;
 /// <summary>What decides a run.</summary>
 internal readonly record struct Seed(int Number, bool IsCluster, bool IsTiered = false, bool IsRestored = false)
 {
+    /// <summary>Whether clients run a sequence without pauses, in place of the workload and its faults.</summary>
+    public bool IsQuick { get; init; }
+
     public static Seed Restoring(int number) => new(number, IsCluster: true, IsTiered: true, IsRestored: true);
 
     /// <summary>The arguments of <c>./dev sim</c> that replay it.</summary>
     public override string ToString() =>
-        IsRestored ? $"--restored {Number}"
+        IsQuick ? $"--quick {this with { IsQuick = false }}"
+        : IsRestored ? $"--restored {Number}"
         : IsTiered ? $"--tiered {Number}"
         : IsCluster ? $"--cluster {Number}" : $"{Number}";
 }

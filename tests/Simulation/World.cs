@@ -4,6 +4,7 @@ using Millrace.Simulation.Cluster;
 using Millrace.Simulation.Ledgers;
 using Millrace.Simulation.Machine;
 using Millrace.Simulation.Network;
+using Millrace.Simulation.Quick;
 using Millrace.Simulation.Restoring;
 using Millrace.Simulation.SingleNode;
 using Millrace.Simulation.Tiering;
@@ -21,6 +22,7 @@ internal sealed class World
 
     private readonly StepChecks _steps;
     private readonly bool _isRestored;
+    private readonly bool _isQuick;
 
     public World(Seed seed, PlantedBug bug = PlantedBug.None, Action<string>? print = null, int? nodes = null)
     {
@@ -39,6 +41,7 @@ internal sealed class World
         Leaders = new LeaderLedger(this);
         _steps = new StepChecks(this);
         _isRestored = seed.IsRestored;
+        _isQuick = seed.IsQuick;
         Tiering = seed.IsTiered ? new TieredTopics(this) : null;
     }
 
@@ -100,7 +103,9 @@ internal sealed class World
     public void Run()
     {
         Trace.Line($"seed {Seed}: {Scenario}");
-        if (_isRestored)
+        if (_isQuick)
+            new QuickRun(this).Run();
+        else if (_isRestored)
             new RestoreRun(this).Run();
         else if (IsCluster)
             new ClusterRun(this).Run();

@@ -7,6 +7,7 @@ using Millrace.Core.Log.Segments;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Records;
 using Millrace.Protocol.Wire;
+using Millrace.Simulation.Quick;
 
 namespace Millrace.Simulation.Machine;
 
@@ -21,6 +22,7 @@ internal enum PlantedBug
     AssignBeforeRelease,
     CommitGoesBack,
     RedeliverAccepted,
+    NextEndIsFenced,
     AckBeforeReplication,
     FollowerPromotesItself,
     NoDivergenceCheck,
@@ -71,10 +73,14 @@ internal static class PlantedBugs
     }
 
     /// <summary>Handlers that understand a request wrongly.</summary>
-    public static Dictionary<ApiKey, RequestHandler> Into(PlantedBug bug, Dictionary<ApiKey, RequestHandler> handlers)
+    public static Dictionary<ApiKey, RequestHandler> Into(
+        PlantedBug bug, Dictionary<ApiKey, RequestHandler> handlers, TransactionCoordinators transactions)
     {
         switch (bug)
         {
+            case PlantedBug.NextEndIsFenced:
+                handlers[ApiKey.EndTxn] = new EarlyFencing(handlers[ApiKey.EndTxn], transactions);
+                break;
             case PlantedBug.AssignBeforeRelease:
                 Rewrite<ConsumerGroupHeartbeatRequest>(
                     ApiKey.ConsumerGroupHeartbeat, request => request.TopicPartitions = []);

@@ -231,8 +231,11 @@ internal sealed partial class SimBroker
         return new([_second]) { Removed = second.Removed };
     }
 
-    private void Serve(ApiTable apis) =>
-        Listen(_listener, new RequestDispatcher(PlantedBugs.Into(_world.Bug, apis.Handlers())), loops: 2);
+    private void Serve(ApiTable apis)
+    {
+        var handlers = PlantedBugs.Into(_world.Bug, apis.Handlers(), _parts!.Coordinators.Transactions);
+        Listen(_listener, new RequestDispatcher(handlers), loops: 2);
+    }
 
     private void Listen(BrokerListener listener, RequestDispatcher dispatcher, int loops) => Sockets.Listen(
         listener,
