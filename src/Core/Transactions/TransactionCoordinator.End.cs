@@ -47,14 +47,15 @@ internal sealed partial class TransactionCoordinator
     {
         if (request.TransactionalId.Length == 0)
             return ErrorCode.InvalidRequest;
+        if (raisesEpoch && state?.IsAwaitedBy(new(request.ProducerId, request.ProducerEpoch)) == true)
+            return ErrorCode.ConcurrentTransactions;
         if (state is null || (state.ProducerId != request.ProducerId && !isRepeated))
             return ErrorCode.InvalidProducerIdMapping;
         if (request.ProducerEpoch != state.ProducerEpoch && !isRepeated)
             return ErrorCode.ProducerFenced;
         if (state.IsEnding)
         {
-            // With epoch bumps, the epoch was already raised when the end was prepared, so a request that is not a
-            // retry cannot come from the producer that ended the transaction.
+            // With epoch bumps, this is a retry, or has the marker's last epoch, which no producer gets.
             return raisesEpoch && !isRepeated ? ErrorCode.ProducerFenced
                 : state.Status == Prepared(request.Committed) ? ErrorCode.ConcurrentTransactions
                 : ErrorCode.InvalidTxnState;

@@ -39,6 +39,8 @@ internal sealed partial class TransactionCoordinator
             return Refuse(response, ErrorCode.PolicyViolation);
         if (state is null)
             return TryBegin(request, response, newProducerId, now, effects);
+        if (state.IsAwaitedBy(expected))
+            return Refuse(response, ErrorCode.ConcurrentTransactions);
         if (isNamed && !MayResume(state, expected))
             return Refuse(response, ErrorCode.ProducerFenced);
         if (isNamed && state.IsOngoing && expected.Epoch != state.ProducerEpoch && expected.Epoch != LastEpoch(state))

@@ -138,6 +138,7 @@ internal sealed partial class TransactionCoordinator(TransactionSettings setting
     {
         state = _states.Find(requester.TransactionalId);
         return requester.TransactionalId.Length == 0 ? ErrorCode.InvalidRequest
+            : state?.IsAwaitedBy(requester.Producer) == true ? ErrorCode.ConcurrentTransactions
             : state is null || state.ProducerId != requester.Producer.Id ? ErrorCode.InvalidProducerIdMapping
             : state.ProducerEpoch != requester.Producer.Epoch ? ErrorCode.ProducerFenced
             : state.IsEnding ? ErrorCode.ConcurrentTransactions

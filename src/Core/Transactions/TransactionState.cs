@@ -65,6 +65,13 @@ internal sealed record TransactionState
     /// <summary>When an open transaction is aborted.</summary>
     public Instant Deadline => IsOngoing && StartedAt is { } start ? start + TimeoutMs : Instant.Never;
 
+    /// <summary>
+    /// Whether the end that is being completed has given the requester its id and epoch. The response to EndTxn does
+    /// not wait for the markers, so the producer's next request may come before they are written.
+    /// </summary>
+    public bool IsAwaitedBy(ProducerIdAndEpoch requester) =>
+        IsEnding && requester == (NextProducerId < 0 ? Producer : new ProducerIdAndEpoch(NextProducerId, 0));
+
     /// <summary>Adds partitions, starting the transaction if needed.</summary>
     public TransactionState Add(IEnumerable<TopicPartition> partitions, short clientVersion, Instant now)
     {

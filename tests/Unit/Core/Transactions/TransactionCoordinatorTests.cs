@@ -79,7 +79,9 @@ public sealed class TransactionCoordinatorTests
     [Theory]
     [InlineData(true, true, 0, "ConcurrentTransactions")]
     [InlineData(false, true, 0, "InvalidTxnState")]
-    [InlineData(true, true, 1, "ProducerFenced")]
+    [InlineData(true, true, 1, "ConcurrentTransactions")]
+    [InlineData(false, true, 1, "ConcurrentTransactions")]
+    [InlineData(false, true, 2, "ProducerFenced")]
     [InlineData(true, false, 0, "ProducerFenced")]
     [InlineData(true, false, 1, "ConcurrentTransactions")]
     public void AnEndThatIsDecidedIsNotDecidedAgain(bool commit, bool raises, short epoch, string expected)
@@ -134,6 +136,10 @@ public sealed class TransactionCoordinatorTests
         Assert.Equal("2/0", _shard.End(short.MaxValue - 1));
 
         Assert.Equal(new ProducerIdAndEpoch(1, short.MaxValue), _shard.Sent[^1].Producer);
+        Assert.Equal(ErrorCode.ConcurrentTransactions, _shard.Add(0, producerId: 2));
+        Assert.Equal(ErrorCode.ConcurrentTransactions, _shard.Verify(0, producerId: 2));
+        Assert.Equal("ConcurrentTransactions", _shard.End(0, commit: false, producerId: 2));
+        Assert.Equal("ConcurrentTransactions", _shard.Init(2, 0));
         _shard.MarkersAreWritten();
         Assert.Equal("CompleteCommit 2/0", _shard.State);
         Assert.Equal("2/0", _shard.End(short.MaxValue - 1)); // asked again
