@@ -15,8 +15,13 @@ internal sealed class SequenceClient(World world) : QuickClient(world, "sequence
 
     protected override async Task Work()
     {
-        foreach (var step in Sequence.Draw(World.Seed, Sequence.AllKinds))
+        var steps = Sequence.Draw(World.Seed, Sequence.AllKinds);
+        foreach (var (index, step) in steps.Index())
         {
+            // Unlike real clients, these members always leave properly, so their group need not settle first.
+            if (step.Operation == Operation.Settle && steps[index + 1].Operation == Operation.Leave
+                && Random.Next(2) == 0)
+                continue;
             Say($"{step}");
             if (await Result(step) is var result && result != step.Expected)
                 World.Fail($"{step} gave {result} instead of {step.Expected}");
