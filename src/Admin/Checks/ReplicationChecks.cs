@@ -3,11 +3,16 @@ using Millrace.Connect;
 
 namespace Millrace.Admin.Checks;
 
-/// <summary>Finds nodes that are down, a quorum at risk, and partitions that refuse acks=all.</summary>
+/// <summary>Finds nodes that are down, a quorum at risk, and partitions that refuse acks=all or might.</summary>
 internal static class ReplicationChecks
 {
     public static IEnumerable<Finding> Run(ClusterFacts facts) =>
-        facts.Status is not { } status ? [] : [.. Quorum(status.Quorum), .. Brokers(status), .. Partitions(status)];
+        facts.Status is not { } status
+            ? []
+            : [.. Quorum(status.Quorum), .. Brokers(status), .. Partitions(status), .. Racks(status)];
+
+    private static IEnumerable<Finding> Racks(ClusterStatus status) => RackRisk.In(status).Select(
+        risk => new Finding("rack_loss_stops_partitions", risk.Text, RackRisk.Remedy) { Severity = Severity.Hint });
 
     private static IEnumerable<Finding> Quorum(QuorumStatus? quorum)
     {

@@ -8,12 +8,15 @@ namespace Millrace.Admin.Checks;
 internal static class TopicChecks
 {
     private const int MinSegmentMs = 60_000;
+    private const string ShareGroupState = "__share_group_state";
 
     public static IEnumerable<Finding> Run(ClusterFacts facts) => facts.Topics.SelectMany(topic =>
     {
         var settings = facts.Of(topic);
         return Partitions(facts, topic).Concat(Replicas(facts, topic, settings))
-            .Concat(topic.IsInternal ? Internal(topic, settings) : Retention(topic, settings))
+            .Concat(topic.Name == ShareGroupState ? ShareState(settings)
+                : topic.IsInternal ? Internal(topic, settings)
+                : Retention(topic, settings))
             .Concat(Future(facts, topic));
     });
 
@@ -63,8 +66,23 @@ internal static class TopicChecks
     }
 
     /// <summary>
-    /// Internal topics must be compacted: group offsets and transaction states are the latest record of each key.
+    /// A share partition's state is a snapshot and the updates after it, which have one key. The coordinator deletes
+    /// what it no longer needs, so neither compaction nor retention may.
     /// </summary>
+    private static IEnumerable<Finding> ShareState(Settings settings)
+    {
+        if (settings["cleanup.policy"] is { } policy && policy.Contains("compact", StringComparison.Ordinal))
+            yield return new Finding("share_state_compacted",
+                $"{ShareGroupState} has cleanup.policy={policy}: compaction deletes acknowledgements of share groups, "
+                    + "so their records are delivered again.",
+                $"millrace config set topic/{ShareGroupState} cleanup.policy=delete");
+        foreach (var limit in ((string[])["retention.ms", "retention.bytes"]).Where(it => settings.Number(it) >= 0))
+            yield return new Finding("share_state_expires",
+                $"{ShareGroupState} has {limit}={settings[limit]}: retention deletes the positions of share groups.",
+                $"millrace config set topic/{ShareGroupState} {limit}=-1");
+    }
+
+    /// <summary>Group offsets and transaction states must be compacted: each is the latest record of its key.</summary>
     private static IEnumerable<Finding> Internal(Topic topic, Settings settings) =>
         settings["cleanup.policy"] is { } policy && !policy.Contains("compact", StringComparison.Ordinal)
             ?

@@ -23,6 +23,16 @@ public sealed record ClusterStatus(
 
     public IEnumerable<PartitionStatus> Reassigning => Partitions.Where(partition => partition.IsReassigning);
 
+    /// <summary>The status once the replicas have moved. Only their lists change.</summary>
+    public ClusterStatus After(IEnumerable<ReplicaMove> plan)
+    {
+        var targets = plan.ToDictionary(move => move.Partition, move => move.To);
+        return this with
+        {
+            Partitions = [.. Partitions.Select(p => p with { Replicas = targets.GetValueOrDefault(p.Id, p.Replicas) })],
+        };
+    }
+
     /// <summary>Whether every node is up and reports no error, and every replica is in sync.</summary>
     public bool IsHealthy => Brokers.All(broker => broker.IsUp) && !Offline.Any() && !UnderReplicated.Any()
         && Problems.All(it => it.Problem.Severity != ProblemSeverity.Error)

@@ -4,11 +4,16 @@ using Millrace.Protocol;
 
 namespace Millrace.Admin.Replication;
 
-/// <summary>Carries out a plan: starts its reassignments, waits for them, and elects the preferred leaders.</summary>
-/// <param name="report">Receives the number of partitions that are still being copied, at each poll.</param>
+/// <summary>
+/// Carries out a plan: starts its reassignments a few at a time, waits for them, and elects the preferred leaders.
+/// It polls only the partitions that are moving, and reads the whole cluster again when none is left.
+/// </summary>
+/// <param name="report">Receives the number of partitions that have not moved yet, at each poll.</param>
 public sealed class ReassignmentRun(ReplicationAdmin replication, Configs configs, Action<int> report)
 {
-    private const int MovesPerRequest = 1000;
+    public const int DefaultMaxMoves = 100;
+
+    private const int PartitionsPerRequest = 1000;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>How long the brokers may take to show the result after the last copy has completed.</summary>
@@ -19,36 +24,69 @@ public sealed class ReassignmentRun(ReplicationAdmin replication, Configs config
     /// <summary>The bytes per second that each broker may send and receive for the copies; null for no limit.</summary>
     public long? Throttle { get; init; }
 
+    /// <summary>The most partitions that are copied at a time.</summary>
+    public int MaxMoves { get; init; } = DefaultMaxMoves;
+
     /// <summary>Also waits for the reassignments that run already, such as those of an interrupted run.</summary>
     /// <returns>The cluster's status afterwards.</returns>
     public async Task<ClusterStatus> RunAsync(
         ClusterStatus before, IReadOnlyList<ReplicaMove> plan, CancellationToken cancellation)
     {
-        var running = before.Reassigning.Select(
-            p => new ReplicaMove(p.Id, [.. p.Replicas.Except(p.Adding), .. p.Removing], p.Replicas));
-        var moves = plan.UnionBy(running, move => move.Partition).ToDictionary(move => move.Partition);
+        var running = before.Reassigning.ToDictionary(
+            p => p.Id, p => new ReplicaMove(p.Id, [.. p.Replicas.Except(p.Adding), .. p.Removing], p.Replicas));
+        var moves = plan.UnionBy(running.Values, move => move.Partition).ToDictionary(move => move.Partition);
         if (Throttle is not null)
             await ThrottleAsync(before, moves.Values, cancellation);
-        foreach (var chunk in plan.Chunk(MovesPerRequest))
+
+        // A running move gets its new target at once, because its old one may be a node that never returns.
+        var startsCopy = plan.ToLookup(move => move.Added.Any() && !running.ContainsKey(move.Partition));
+        foreach (var chunk in startsCopy[false].Chunk(PartitionsPerRequest))
             await replication.ReassignAsync(chunk, cancellation);
-        var after = await CompleteAsync(moves, cancellation);
+        await CopyAsync(running.Keys, new Queue<ReplicaMove>(startsCopy[true]), cancellation);
+        var after = await SettleAsync(moves, cancellation);
         if (Throttle is not null)
             await UnthrottleAsync(after, cancellation);
         return after;
     }
 
-    private async Task<ClusterStatus> CompleteAsync(
+    /// <summary>Starts the waiting moves as others complete, and returns when all are complete.</summary>
+    private async Task CopyAsync(
+        IReadOnlyCollection<TopicPartition> moving, Queue<ReplicaMove> waiting, CancellationToken cancellation)
+    {
+        while (moving.Count + waiting.Count > 0)
+        {
+            var free = Math.Min(Math.Min(MaxMoves - moving.Count, PartitionsPerRequest), waiting.Count);
+            if (free > 0)
+            {
+                var next = await replication.StillValidAsync(
+                    [.. Enumerable.Range(0, free).Select(_ => waiting.Dequeue())], cancellation);
+                await replication.ReassignAsync(next, cancellation);
+                moving = [.. moving, .. next.Select(move => move.Partition)];
+            }
+
+            report(moving.Count + waiting.Count);
+            await Task.Delay(PollInterval, cancellation);
+            moving = await replication.StillMovingAsync(moving, cancellation);
+        }
+    }
+
+    /// <summary>Waits until the brokers show the new replicas and leaders. Each read waits twice as long.</summary>
+    private async Task<ClusterStatus> SettleAsync(
         Dictionary<TopicPartition, ReplicaMove> moves, CancellationToken cancellation)
     {
-        for (var lastCopying = TimeProvider.System.GetTimestamp(); ; await Task.Delay(PollInterval, cancellation))
+        var waited = TimeSpan.Zero;
+        while (true)
         {
             var status = await replication.StatusAsync(cancellation);
             var moved = status.Partitions.Where(partition => moves.ContainsKey(partition.Id)).ToList();
-            var copying = moved.Count(partition => partition.IsReassigning);
-            report(copying);
-            if (copying > 0 || status.Quorum?.Leader < 0) // without a quorum the running reassignments are unknown
+
+            // Without a quorum the running reassignments are unknown.
+            var moving = moved.Where(partition => partition.IsReassigning).Select(partition => partition.Id).ToList();
+            if (moving.Count > 0 || status.Quorum?.Leader < 0)
             {
-                lastCopying = TimeProvider.System.GetTimestamp();
+                await Task.Delay(PollInterval, cancellation);
+                await CopyAsync(moving, [], cancellation);
+                waited = TimeSpan.Zero;
                 continue;
             }
 
@@ -57,7 +95,7 @@ public sealed class ReassignmentRun(ReplicationAdmin replication, Configs config
                 .Where(p => p.Leader >= 0 && p.Leader != p.Replicas[0] && p.InSync.Contains(p.Replicas[0])).ToList();
             if (misplaced is null && misled.Count == 0)
                 return status;
-            if (TimeProvider.System.GetElapsedTime(lastCopying) > SettleTimeout)
+            if (waited > SettleTimeout)
             {
                 throw new ClusterException(ErrorCode.RequestTimedOut, misplaced is null
                     ? $"{misled[0].Id}: broker {misled[0].Replicas[0]} was not elected; see 'millrace cluster status'"
@@ -65,7 +103,14 @@ public sealed class ReassignmentRun(ReplicationAdmin replication, Configs config
             }
 
             if (misplaced is null)
-                await replication.ElectPreferredAsync(misled.Select(partition => partition.Id), cancellation);
+            {
+                foreach (var chunk in misled.Select(partition => partition.Id).Chunk(PartitionsPerRequest))
+                    await replication.ElectPreferredAsync(chunk, cancellation);
+            }
+
+            var pause = waited + PollInterval;
+            await Task.Delay(pause, cancellation);
+            waited += pause;
         }
     }
 

@@ -34,7 +34,7 @@ public sealed class ReplicationAdmin
         var quorum = await QuorumAsync(problems, cancellation);
         if (quorum?.Leader < 0)
             problems.AddRange(await ProblemsOfBrokersAsync(cluster, cancellation));
-        var running = quorum?.Leader < 0 ? [] : await ReassignmentsAsync(cancellation);
+        var running = quorum?.Leader < 0 ? [] : await ReassignmentsAsync(only: null, cancellation);
         var topics = await _topics.ListAsync(cancellation);
         var isAnyOffline = quorum?.Leader >= 0 && topics.Any(topic => topic.Partitions.Any(p => p.Leader < 0));
         var offline = isAnyOffline ? await new ElectionAdmin(_router).OfflineAsync(cancellation) : [];
@@ -64,6 +64,26 @@ public sealed class ReplicationAdmin
                 .OrderBy(it => it.Problem.Severity).ThenBy(it => it.Node)],
             Members = [.. MemberStatus.FromJson(problems).DistinctBy(member => member.Voter)],
         };
+    }
+
+    /// <summary>Returns those of the partitions that are being reassigned; all while there is no quorum.</summary>
+    public async Task<IReadOnlyCollection<TopicPartition>> StillMovingAsync(
+        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
+    {
+        if (partitions.Count == 0 || (await QuorumAsync([], cancellation))?.Leader < 0)
+            return [.. partitions];
+        return (await ReassignmentsAsync(partitions, cancellation)).Keys;
+    }
+
+    /// <summary>Leaves out the moves whose topic was deleted, or replaced by one of another shape.</summary>
+    public async Task<List<ReplicaMove>> StillValidAsync(
+        IReadOnlyList<ReplicaMove> moves, CancellationToken cancellation)
+    {
+        var metadata = await _router.MetadataAsync(
+            [.. moves.Select(move => move.Partition.Topic).Distinct()], cancellation);
+        var factors = metadata.Topics.SelectMany(topic => topic.Partitions, (topic, partition) => KeyValuePair.Create(
+            new TopicPartition(topic.Name!, partition.PartitionIndex), partition.ReplicaNodes.Count)).ToDictionary();
+        return [.. moves.Where(move => factors.GetValueOrDefault(move.Partition) == move.From.Count)];
     }
 
     /// <summary>Starts reassignments, which the cluster completes by itself.</summary>
@@ -119,11 +139,16 @@ public sealed class ReplicationAdmin
     }
 
     private async Task<Dictionary<TopicPartition, ListPartitionReassignmentsResponse.OngoingPartitionReassignment>>
-        ReassignmentsAsync(CancellationToken cancellation)
+        ReassignmentsAsync(IEnumerable<TopicPartition>? only, CancellationToken cancellation)
     {
+        var request = new ListPartitionReassignmentsRequest
+        {
+            Topics = only?.GroupBy(id => id.Topic, id => id.Partition).Select(topic =>
+                new ListPartitionReassignmentsRequest.Topic { Name = topic.Key, PartitionIndexes = [.. topic] })
+                .ToList(),
+        };
         var response = await _router.ControllerAsync(new Request<ListPartitionReassignmentsResponse>(
-            ApiKey.ListPartitionReassignments, new ListPartitionReassignmentsRequest(), 0, r => r.ErrorCode),
-            cancellation);
+            ApiKey.ListPartitionReassignments, request, 0, r => r.ErrorCode), cancellation);
         ClusterException.Check(response.ErrorCode, "Reassignments", response.ErrorMessage,
             needs: NeededPermission.OnCluster("Describe"));
         return response.Topics.SelectMany(topic => topic.Partitions,

@@ -1,8 +1,10 @@
 using Millrace.Admin;
 using Millrace.Admin.Checks;
+using Millrace.Admin.Replication;
 using Millrace.Admin.Settings;
 using Millrace.Admin.Topics;
 using Millrace.Client;
+using Millrace.Core.Controller;
 using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 
@@ -41,6 +43,10 @@ public sealed class ClusterChecksTests
         {
             Status = new([], null, [new(new TopicPartition("t", 0), 1, [1, 2], [1]) { MinInSync = 2 }]),
         },
+        ["rack_loss_stops_partitions"] = InRacks("aab", minInSync: 2),
+        ["share_state_compacted"] = Internal(TopicName.ShareGroupState, ("cleanup.policy", "compact")),
+        ["share_state_expires"] = Internal(TopicName.ShareGroupState, ("retention.bytes", "1000000")),
+        ["internal_topic_not_compacted"] = Internal(TopicName.ConsumerOffsets, ("cleanup.policy", "delete")),
         ["single_replica"] = Healthy with { Topics = [Topic(new Partition(0, 1, 0, [1], [1], []))] },
         ["min_insync_without_slack"] = Healthy with { TopicSettings = Settings(("min.insync.replicas", "2")) },
         ["unclean_leader_election"] = Healthy with
@@ -90,6 +96,34 @@ public sealed class ClusterChecksTests
         Assert.StartsWith(advice, Assert.Single(ClusterChecks.Run(
             Healthy with { Topics = [Topic(new Partition(0, leader, 0, [1, offline], [1], [offline]))] })).Cure,
             StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData(TopicName.ConsumerOffsets)]
+    [InlineData(TopicName.TransactionState)]
+    [InlineData(TopicName.ShareGroupState)]
+    public void AnInternalTopicIsRightAsTheBrokerCreatesIt(string name) =>
+        Assert.Empty(ClusterChecks.Run(Internal(name, InternalTopic.Of(name).Configs)));
+
+    [Theory]
+    [InlineData("abc", 2)]
+    [InlineData("aab", 1)]
+    [InlineData("aaa", 2)]
+    public void NoRackIsNamedIfItsLossStopsNothingOrItIsTheOnlyOne(string racks, int minInSync) =>
+        Assert.Empty(ClusterChecks.Run(InRacks(racks, minInSync)));
+
+    private static ClusterFacts Internal(string name, params (string Name, string Value)[] settings) => Healthy with
+    {
+        Topics = [Healthy.Topics[0] with { Name = name, IsInternal = true }],
+        TopicSettings = Settings(settings).Values.ToDictionary(_ => name),
+    };
+
+    /// <summary>One partition on three brokers, each in the rack of its letter.</summary>
+    private static ClusterFacts InRacks(string racks, int minInSync) => Healthy with
+    {
+        Status = new(
+            [.. racks.Select((rack, i) => new BrokerStatus(i + 1, "host", 9092, $"{rack}", IsUp: true))], null,
+            [new(new TopicPartition("t", 0), 1, [1, 2, 3], [1, 2, 3]) { MinInSync = minInSync }]),
+    };
 
     private static ClusterDescription Cluster(params string[] hosts) =>
         new("id", 1, [.. hosts.Select((host, i) => new Millrace.Admin.Broker(i + 1, host, 9092, null))]);

@@ -12,7 +12,7 @@ public sealed class ReplicaPlannerTests
     {
         var status = Cluster(4, racks: 0, [.. Enumerable.Repeat<int[]>([1, 2, 3], 12)]);
         var plan = new ReplicaPlanner(status).Rebalance(minReplicas: 0);
-        var after = Apply(status, plan).Partitions;
+        var after = status.After(plan).Partitions;
         Assert.Equal([9, 9, 9, 9], after.SelectMany(p => p.Replicas).CountBy(id => id).Select(it => it.Value));
         Assert.Equal([3, 3, 3, 3], after.CountBy(p => p.Replicas[0]).Select(it => it.Value));
         Assert.Equal(Enumerable.Repeat(4, 9), plan.SelectMany(move => move.Added));
@@ -25,6 +25,17 @@ public sealed class ReplicaPlannerTests
         Assert.Equal([[2, 3, 1], [2, 3], [2, 3], [2]], Replicas(status, new ReplicaPlanner(status).Drain(1, false))
             .Select(replicas => replicas.Contains(1) ? replicas.Take(2).Order().Append(1) : replicas.Order()));
         Assert.Empty(new ReplicaPlanner(status).Drain(1, leadersOnly: true).SelectMany(move => move.Added));
+    }
+
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(3, 1)]
+    public void DrainingKeepsTheSpreadOverRacksWhereANodeIsFree(int drained, int narrowed)
+    {
+        var status = Cluster(5, racks: 3, [1, 2, 3]);
+        var plan = new ReplicaPlanner(status).Drain(drained, leadersOnly: false);
+        Assert.DoesNotContain(drained, Assert.Single(plan).To);
+        Assert.Equal(narrowed, RackRisk.CountNarrowed(status, plan));
     }
 
     [Fact]
@@ -41,7 +52,7 @@ public sealed class ReplicaPlannerTests
             .Select(partitions => Cluster(shape.Item1, shape.Item2, partitions)))
         .Check(status =>
         {
-            var after = Apply(status, new ReplicaPlanner(status).Rebalance(minReplicas: 3));
+            var after = status.After(new ReplicaPlanner(status).Rebalance(minReplicas: 3));
             var racks = status.Brokers.ToDictionary(broker => broker.Id, broker => broker.Rack);
             Assert.All(after.Partitions, p => Assert.Equal(
                 (3, racks.Values.Distinct().Count()),
@@ -56,11 +67,5 @@ public sealed class ReplicaPlannerTests
         [.. partitions.Select((ids, i) => new PartitionStatus(new TopicPartition("t", i), ids[0], ids, ids))]);
 
     private static IEnumerable<IEnumerable<int>> Replicas(ClusterStatus status, IReadOnlyList<ReplicaMove> plan) =>
-        Apply(status, plan).Partitions.Select(partition => partition.Replicas);
-
-    private static ClusterStatus Apply(ClusterStatus status, IReadOnlyList<ReplicaMove> plan) => status with
-    {
-        Partitions = [.. status.Partitions.Select(
-            p => p with { Replicas = plan.FirstOrDefault(move => move.Partition == p.Id)?.To ?? p.Replicas })],
-    };
+        status.After(plan).Partitions.Select(partition => partition.Replicas);
 }

@@ -68,6 +68,7 @@ internal static class ClusterStatusCommand
                 partition.InSync,
                 WaitsFor = partition.WaitsFor ?? [],
             }).ToList();
+        var risks = RackRisk.In(status);
         var document = new
         {
             State = status.IsHealthy ? "healthy" : status.Offline.Any() || status.UnderMinIsr.Any()
@@ -82,6 +83,11 @@ internal static class ClusterStatusCommand
             Nodes = nodes,
             Problems = problems,
             Findings = status.Problems.Select(Finding).ToList(),
+            RackRisks = risks.Select(risk => new
+            {
+                risk.Rack,
+                Partitions = risk.Partitions.Select(id => new { id.Topic, id.Partition }).ToList(),
+            }).ToList(),
         };
         answer.Show(document, output =>
         {
@@ -97,6 +103,8 @@ internal static class ClusterStatusCommand
             if (document.SingleReplica > 0 && status.Brokers.Count > 1)
                 output.WriteLine($"{document.SingleReplica} partitions have one replica, and go offline with its node: "
                     + "'millrace cluster rebalance --min-replicas N' adds more.");
+            foreach (var risk in risks)
+                output.WriteLine($"{risk.Text} {RackRisk.Remedy}");
             foreach (var (node, problem) in status.Problems)
                 output.WriteLine($"{problem.Severity} on node {node}: {problem.Text} {problem.Remedy}");
             output.WriteLine();

@@ -22,12 +22,19 @@ internal static class MoveCommands
         HelpName = "BYTES",
     };
 
+    private static readonly Option<int> MaxMoves = new("--max-moves")
+    {
+        Description = "The most partitions that are copied at a time.",
+        HelpName = "N",
+        DefaultValueFactory = _ => ReassignmentRun.DefaultMaxMoves,
+    };
+
     public static ClusterCommand Drain()
     {
         var leadersOnly = new Option<bool>("--leaders-only") { Description = "Move leadership, and copy no data." };
         return new ClusterCommand("drain", "Move a node's leaders, and its replicas where another node is free.",
             "millrace cluster drain 3 --dry-run", "millrace cluster drain 3 --leaders-only")
-        { Node, leadersOnly, DryRun, Throttle }
+        { Node, leadersOnly, DryRun, Throttle, MaxMoves }
         .Runs(async run =>
         {
             var node = run.Get(Node);
@@ -53,7 +60,7 @@ internal static class MoveCommands
         };
         return new ClusterCommand("rebalance", "Spread replicas and leaders evenly over the nodes and their racks.",
             "millrace cluster rebalance --dry-run", "millrace cluster rebalance --min-replicas 3 --throttle 50000000")
-        { minReplicas, DryRun, Throttle }
+        { minReplicas, DryRun, Throttle, MaxMoves }
         .Runs(async run =>
         {
             var status = await StatusWithAsync(run, node: null);
@@ -68,7 +75,7 @@ internal static class MoveCommands
     public static ClusterCommand Decommission() =>
         new ClusterCommand("decommission", "Move all replicas off a node, and remove it from the cluster.",
             "millrace cluster decommission 4 --dry-run", "millrace cluster decommission 4")
-        { Node, DryRun, Throttle }
+        { Node, DryRun, Throttle, MaxMoves }
         .Runs(async run =>
         {
             var node = run.Get(Node);
@@ -80,9 +87,7 @@ internal static class MoveCommands
             }
 
             var plan = new ReplicaPlanner(status).Drain(node, leadersOnly: false);
-            var targets = plan.ToDictionary(move => move.Partition, move => move.To);
-            if (status.Partitions.FirstOrDefault(p => targets.GetValueOrDefault(p.Id, p.Replicas).Contains(node))
-                is { } stuck)
+            if (status.After(plan).Partitions.FirstOrDefault(p => p.Replicas.Contains(node)) is { } stuck)
             {
                 throw Refusal($"{stuck.Id} has {stuck.Replicas.Count} replicas, and no other running node is free for "
                     + $"that of node {node}: start another node first.");
@@ -100,6 +105,8 @@ internal static class MoveCommands
     {
         if (run.Get(Throttle) <= 0)
             throw new UsageException("--throttle must be positive; leave it out for no limit.");
+        if (run.Get(MaxMoves) <= 0)
+            throw new UsageException("--max-moves must be positive.");
         var status = await run.Cluster.Replication.StatusAsync(run.Cancelled);
         if (status.Quorum?.Leader < 0)
             throw Refusal("There is no quorum, so nothing can be moved: start a majority of the voters.");
@@ -130,6 +137,7 @@ internal static class MoveCommands
             CopiedBytes = sizes[move.Partition].DefaultIfEmpty().Max() * move.Added.Count(),
         }).ToList();
         run.Answer.Show(rows, rows.Count > 0 ? null : output => output.WriteLine("No replica needs to move."));
+        WarnOfRacks(status, plan);
         if (run.Get(DryRun))
         {
             Console.Error.WriteLine($"Dry run: {plan.Count} partitions would change, {copies.Count} of them by "
@@ -138,6 +146,14 @@ internal static class MoveCommands
         }
 
         return await FollowAsync(run, status, plan);
+    }
+
+    private static void WarnOfRacks(ClusterStatus status, IReadOnlyList<ReplicaMove> plan)
+    {
+        if (RackRisk.CountNarrowed(status, plan) is > 0 and var narrowed)
+            Console.Error.WriteLine($"{narrowed} partitions will be in fewer racks: no node in another rack is free.");
+        foreach (var risk in RackRisk.In(status.After(plan)))
+            Console.Error.WriteLine($"After these moves: {risk.Text} To avoid that, add a node in another rack.");
     }
 
     private static async Task<ClusterStatus> FollowAsync(
@@ -149,15 +165,15 @@ internal static class MoveCommands
         try
         {
             var after = await new ReassignmentRun(run.Cluster.Replication, run.Cluster.Configs, Report)
-            { Throttle = run.Get(Throttle) }.RunAsync(status, plan, run.Cancelled);
+            { Throttle = run.Get(Throttle), MaxMoves = run.Get(MaxMoves) }.RunAsync(status, plan, run.Cancelled);
             line.Clear();
             Console.Error.WriteLine($"{total} of {total} partitions moved.");
             return after;
         }
         catch (OperationCanceledException)
         {
-            throw Refusal("Interrupted. The cluster continues the moves: run the same command to wait for them, "
-                + "elect their leaders and remove the throttle.");
+            throw Refusal("Interrupted. The cluster continues the moves that have begun: run the same command to "
+                + "complete the rest, elect their leaders and remove the throttle.");
         }
 
         void Report(int copying)
