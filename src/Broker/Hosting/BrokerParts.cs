@@ -151,6 +151,10 @@ internal sealed class BrokerParts
     /// </summary>
     public void StopCleaner() => _tasks.Dispose();
 
+    /// <summary>Saves <see cref="Close"/> the flushes of each log in a directory. Call it just before that.</summary>
+    public void PrepareClose(LogDir dir, ISharedFlush disk) =>
+        PartitionLog.PrepareClose(Topics.OpenIn(dir).Select(partition => partition.Log), disk);
+
     /// <summary>
     /// Flushes and closes every log, after all other work has stopped. Sets each <see cref="LogDir.IsClosed"/>, and
     /// returns that of the directory with the metadata.

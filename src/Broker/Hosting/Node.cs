@@ -290,8 +290,11 @@ public sealed class Node : IDisposable
         _tls.Dispose();
         _disks.ForEach(disk => disk.StopLoops());
         _parts.StopCleaner();
-        _disks.ForEach(disk => disk.Dispose());
+        _disks.ForEach(disk => disk.StopFlusher());
+        foreach (var (disk, dir) in _disks.Zip(_parts.Directories.Opened))
+            _parts.PrepareClose(dir, disk.Shared);
         _parts.Close();
+        _disks.ForEach(disk => disk.Dispose());
         foreach (var (disk, dir) in _disks.Zip(_parts.Directories.Opened).Where(it => !it.Second.IsOffline))
             MarkShutdown(disk.Directory, dir.IsClosed);
         _audit?.Dispose();

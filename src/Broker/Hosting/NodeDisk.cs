@@ -38,6 +38,8 @@ internal sealed class NodeDisk : IDisposable
 
     public LogFlusher Flusher { get; }
 
+    public ISharedFlush Shared => _shared;
+
     public Loop Maintenance { get; }
 
     public Loop Cleaner { get; }
@@ -57,9 +59,8 @@ internal sealed class NodeDisk : IDisposable
     }
 
     /// <summary>Flushes the queued partitions. Call after <see cref="StopLoops"/>.</summary>
-    public void Dispose()
-    {
-        Flusher.Dispose();
-        _shared.Dispose();
-    }
+    public void StopFlusher() => Flusher.Dispose();
+
+    /// <summary>Call after the logs are closed.</summary>
+    public void Dispose() => _shared.Dispose();
 }

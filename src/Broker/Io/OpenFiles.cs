@@ -9,7 +9,7 @@ internal static partial class OpenFiles
     private const int ResourceOpenFiles = 7;
     private const int Unknown = 1024;
     private const int MinForLogs = 16;
-    private const int MaxForLogs = 1024;
+    private const int MaxLentPerLoop = 128;
 
     /// <summary>The runtime keeps two descriptors for each assembly that it has loaded.</summary>
     private const int ForRuntime = 320;
@@ -20,14 +20,11 @@ internal static partial class OpenFiles
     public static int Limit =>
         GetLimit(ResourceOpenFiles, out var limit) == 0 ? (int)Math.Min(limit.Soft, int.MaxValue) : Unknown;
 
-    /// <summary>
-    /// The descriptors for logs: an eighth of the limit, because they may need twice that for a while. More than about
-    /// a thousand gain nothing, because reopening a file takes microseconds.
-    /// </summary>
-    public static int ForLogs => Math.Clamp(Limit / 8, MinForLogs, MaxForLogs);
+    /// <summary>The descriptors for logs: an eighth of the limit, as they may need twice that for a while.</summary>
+    public static int ForLogs => Math.Max(Limit / 8, MinForLogs);
 
     /// <summary>The descriptors per loop that unsent responses may keep open, even for deleted files.</summary>
-    public static int ToLendPerLoop => ForLogs / 8;
+    public static int ToLendPerLoop => Math.Min(ForLogs / 8, MaxLentPerLoop);
 
     /// <summary>The maximum number of HTTP connections.</summary>
     public static int ForHttp => Math.Clamp(Limit / 16, 8, 4096);

@@ -28,6 +28,9 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
     /// <summary>Checkpoint this long after an append, to bound what recovery must re-read.</summary>
     private const long CheckpointMs = 10_000;
 
+    /// <summary>Recovery reads this much sooner than a checkpoint writes and flushes its files.</summary>
+    private const long MinCrowdedCheckpointBytes = 16 << 10;
+
     /// <summary>Checkpoint after this many bytes, to bound what recovery must re-read.</summary>
     private const long CheckpointBytes = 32 << 20;
 
@@ -259,9 +262,10 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
     /// Runs periodic maintenance: flushes after flush.ms, checkpoints when due, trims the file of an idle log, and
     /// deletes obsolete files. May block.
     /// </summary>
+    /// <param name="isCrowded">So many logs have changed that only those with enough new bytes get a snapshot.</param>
     /// <returns>True when nothing is left to do until something changes.</returns>
     /// <exception cref="IOException">A disk operation failed; the next call retries it.</exception>
-    public bool Maintain(Instant now, bool isDiskFull = false)
+    public bool Maintain(Instant now, bool isDiskFull = false, bool isCrowded = false)
     {
         var end = Log.LogEndOffset;
         if (Log.FlushedOffset < end)
@@ -281,7 +285,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
             if (_dirtySince == Instant.Never)
                 _dirtySince = now;
             if (now.Milliseconds - _dirtySince.Milliseconds >= CheckpointMs)
-                CheckpointOrFreeSpace(now);
+                CheckpointOrFreeSpace(now, isCrowded);
         }
         else
         {
@@ -320,11 +324,25 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
         _dirtySince = Instant.Never;
     }
 
-    private void CheckpointOrFreeSpace(Instant now)
+    /// <summary>Moves the recovery point as a checkpoint does, but leaves the indexes and the snapshot.</summary>
+    private void AdvanceRecoveryPoint()
+    {
+        var end = Log.LogEndOffset;
+        if (Log.FlushedOffset < end)
+            flushQueue.Enqueue(this);
+        Log.FlushEpochs();
+        _checkpointed = end;
+        _dirtySince = Instant.Never;
+    }
+
+    private void CheckpointOrFreeSpace(Instant now, bool isCrowded)
     {
         try
         {
-            Checkpoint();
+            if (isCrowded && Log.AppendedBytes - Volatile.Read(ref _checkpointedBytes) < MinCrowdedCheckpointBytes)
+                AdvanceRecoveryPoint();
+            else
+                Checkpoint();
         }
         catch (DiskFullException)
         {

@@ -5,6 +5,9 @@ namespace Millrace.Core.Log;
 /// <summary>Reads and writes small files as a whole, optionally with atomic replacement.</summary>
 internal static class DiskFiles
 {
+    /// <summary>The suffix of a file that is written to replace another.</summary>
+    public const string Temporary = ".tmp";
+
     public static byte[] ReadAll(IDisk disk, string path)
     {
         using IDiskFile file = disk.Open(path);
@@ -38,7 +41,7 @@ internal static class DiskFiles
     /// <summary>Replaces the file atomically and durably.</summary>
     public static void WriteAtomically(IDisk disk, string path, ReadOnlySpan<byte> content)
     {
-        string temporary = path + ".tmp";
+        string temporary = path + Temporary;
         using (IDiskFile file = Replace(disk, temporary, content))
             file.Flush();
         disk.Rename(temporary, path);

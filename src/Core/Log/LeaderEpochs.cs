@@ -135,12 +135,32 @@ internal sealed class LeaderEpochs
         }
     }
 
-    private void Write(Entry[] entries)
+    /// <summary>
+    /// Begins a <see cref="Flush"/> in three steps, between which the caller flushes the whole disk. The epochs must
+    /// not change meanwhile.
+    /// </summary>
+    public void WriteReplacement()
+    {
+        if (_unflushed != 0)
+            DiskFiles.Replace(_disk, _path + DiskFiles.Temporary, Encoding.UTF8.GetBytes(Text(_entries))).Dispose();
+    }
+
+    public void Replace()
+    {
+        if (_unflushed != 0)
+            _disk.Rename(_path + DiskFiles.Temporary, _path);
+    }
+
+    public void ConfirmReplacement() => (_unflushed, _firstUnflushed) = (0, long.MaxValue);
+
+    private void Write(Entry[] entries) => DiskFiles.WriteAtomically(_disk, _path, Text(entries));
+
+    private static string Text(Entry[] entries)
     {
         var text = new StringBuilder("0\n").Append(entries.Length).Append('\n');
         foreach (Entry entry in entries)
             text.Append(entry.Epoch).Append(' ').Append(entry.StartOffset).Append('\n');
-        DiskFiles.WriteAtomically(_disk, _path, text.ToString());
+        return text.ToString();
     }
 
     private void Store(Entry[] entries)

@@ -141,6 +141,17 @@ internal sealed partial class PartitionLog
         }
     }
 
+    /// <summary>Makes the epochs durable, so that the recovery point can follow the flushes.</summary>
+    /// <exception cref="IOException">The log is unchanged, but recovery will have to read more.</exception>
+    public void FlushEpochs()
+    {
+        lock (_maintaining)
+        {
+            if (!_offline)
+                _epochs.Flush();
+        }
+    }
+
     private void DropSegmentsBelow(Offset start)
     {
         if (IndexOf(_segments, start) == 0)

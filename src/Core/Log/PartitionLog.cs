@@ -421,12 +421,8 @@ internal sealed partial class PartitionLog
     private bool CloseWhatIsNew() =>
         Guarded(() =>
         {
-            _segments[^1].Trim();
-            _segments[^1].Seal();
-            if (LogEndOffset.Value > _snapshotOffset)
-                WriteSnapshot(LogEndOffset, ProducerSnapshot.Encode(_producers));
+            SealActive();
             _epochs.Flush();
-            Interlocked.Exchange(ref _newNames, 1);
         }) && Flush() == ErrorCode.None;
 
     /// <summary>

@@ -43,6 +43,24 @@ public sealed class ScaleTests(ITestOutputHelper output)
         Assert.DoesNotContain("failed", server.Errors, StringComparison.OrdinalIgnoreCase);
     }
 
+    [Fact]
+    public async Task ActiveLogsKeepTheirFilesAsFarAsTheLimitAllows()
+    {
+        await using var server = await MillraceServer.Start();
+        List<string> topics = ["first", "second"];
+        var limit = File.ReadLines($"/proc/{server.Process.Id}/limits")
+            .Single(line => line.StartsWith("Max open files", StringComparison.Ordinal))
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries)[3];
+
+        await Create(server.Bootstrap, topics);
+        await Produce(server.Bootstrap, topics, "first");
+        await AssertHolds(server.Bootstrap, topics, "first");
+
+        // The logs get an eighth of the limit, and close an eighth of that at a time.
+        var expected = Math.Min(topics.Count * TopicPartitions, int.Parse(limit, CultureInfo.InvariantCulture) / 10);
+        Assert.InRange(ProcessFigures.Of(server.Process.Id).OpenFiles, expected, int.MaxValue);
+    }
+
     private static async Task Create(string bootstrap, List<string> topics)
     {
         using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = bootstrap }).Build();

@@ -117,6 +117,8 @@ internal sealed partial class SimBroker
         Sockets.Close(isSilent: false);
         _parts!.StopCleaner();
         _flushQueue.Drain();
+        if (_world.Seed % 2 == 0)
+            _parts.PrepareClose(_parts.Directories.Metadata, Node.Disk);
         if (_parts.Close())
             DiskFiles.WriteAtomically(_disk, CleanShutdown, """{"version":0,"brokerEpoch":-1}""");
         if (_second is { IsClosed: true })

@@ -44,6 +44,7 @@ internal sealed class FileDiskFile : IDiskFile
     private long _cachedBlock = -1; // the last block found in the page cache
     private long _cachedAt;
     private volatile IOException? _failure;
+    private volatile bool _isNoted;
 
     private FileDiskFile(string root, string path, FileHandles handles, CachedPages written, CachedPages read)
     {
@@ -72,6 +73,13 @@ internal sealed class FileDiskFile : IDiskFile
 
     /// <summary>The file's index in <see cref="FileHandles"/>, which owns this value.</summary>
     public int Slot { get; set; }
+
+    /// <summary>Whether <see cref="FileHandles"/>, which owns this value, has the file among those written.</summary>
+    public bool IsNoted
+    {
+        get => _isNoted;
+        set => _isNoted = value;
+    }
 
     /// <summary>The logical time of the last use, by <see cref="FileHandles.Now"/>.</summary>
     public long LastUse => Volatile.Read(ref _lastUse);
@@ -273,6 +281,19 @@ internal sealed class FileDiskFile : IDiskFile
             && Interlocked.CompareExchange(ref _state, 0, state) == state;
     }
 
+    /// <summary>Clears <see cref="IsNoted"/>, unless the file has unflushed writes.</summary>
+    public bool TryForgetWrites()
+    {
+        if (HasUnflushed)
+            return false;
+        IsNoted = false;
+        Interlocked.MemoryBarrier(); // A concurrent write either sees that, or is seen here.
+        if (!HasUnflushed)
+            return true;
+        IsNoted = true;
+        return false;
+    }
+
     /// <summary>Flushes so that the descriptor can be closed. A failure is reported by the next flush.</summary>
     public void FlushForOthers()
     {
@@ -419,6 +440,8 @@ internal sealed class FileDiskFile : IDiskFile
             var next = (state - OneUse) | flags;
             if (Interlocked.CompareExchange(ref _state, next, state) != state)
                 continue;
+            if (flags == Unflushed && !IsNoted)
+                _handles.NoteWritten(this);
             CloseIfLast(next);
             return;
         }

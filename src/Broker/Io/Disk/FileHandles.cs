@@ -16,6 +16,7 @@ internal sealed class FileHandles
     private readonly int _share; // files closed per sweep, because finding the oldest scans them all
     private readonly Lock _lock = new();
     private readonly List<FileDiskFile> _open = [];
+    private readonly HashSet<FileDiskFile> _written = []; // the open files that may have unflushed writes
     private long _now;
     private long _lastSweep;
     private int _sweepThreshold;
@@ -61,6 +62,8 @@ internal sealed class FileHandles
         {
             file.Slot = _open.Count;
             _open.Add(file);
+            if (file.HasUnflushed)
+                NoteWritten(file);
             Volatile.Write(ref _now, _now + 1);
         }
     }
@@ -71,15 +74,25 @@ internal sealed class FileHandles
             RemoveLocked(file);
     }
 
+    /// <summary>Call when a file has an unflushed write and is not <see cref="FileDiskFile.IsNoted"/>.</summary>
+    public void NoteWritten(FileDiskFile file)
+    {
+        lock (_lock)
+        {
+            if (file.Slot >= _open.Count || _open[file.Slot] != file)
+                return;
+            _written.Add(file);
+            file.IsNoted = true;
+        }
+    }
+
+    /// <summary>Looks only at the files that were written lately, however many are open.</summary>
     public void ListUnflushed(List<FileDiskFile> files)
     {
         lock (_lock)
         {
-            foreach (var file in _open)
-            {
-                if (file.HasUnflushed)
-                    files.Add(file);
-            }
+            _written.RemoveWhere(static file => file.TryForgetWrites());
+            files.AddRange(_written);
         }
     }
 
@@ -145,6 +158,8 @@ internal sealed class FileHandles
 
     private void RemoveLocked(FileDiskFile file)
     {
+        file.IsNoted = false;
+        _written.Remove(file);
         var last = _open[^1];
         _open[file.Slot] = last;
         last.Slot = file.Slot;

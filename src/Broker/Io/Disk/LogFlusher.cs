@@ -144,7 +144,7 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
     /// <param name="isSharing">Whether the caller has just run one.</param>
     private bool TryTakeAll(bool isSharing)
     {
-        if (_queue.Count < MinShared || Shared is not { IsWorthwhile: true })
+        if (_queue.Count < MinShared || Shared?.IsWorthwhile(_queue.Count) != true)
             return false;
         lock (_lock)
         {

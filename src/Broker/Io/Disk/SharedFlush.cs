@@ -5,19 +5,6 @@ using Millrace.Core.Log;
 
 namespace Millrace.Broker.Io.Disk;
 
-/// <summary>One flush for all logs of a disk, in place of one for each.</summary>
-internal interface ISharedFlush
-{
-    /// <summary>Whether the flush is possible and would write little besides the logs. Thread-safe.</summary>
-    bool IsWorthwhile { get; }
-
-    /// <summary>
-    /// Makes everything durable that was written to the disk before the call, names included. Returns false if it
-    /// could not. Called by one thread at a time.
-    /// </summary>
-    bool TryFlush();
-}
-
 /// <summary>
 /// Flushes a data directory's file system with syncfs (decision 0003). Owned by the node, which creates it before the
 /// first write.
@@ -35,6 +22,9 @@ internal sealed class SharedFlush : ISharedFlush, IDisposable
     /// <summary>With more dirty pages on the machine, syncfs may keep producers waiting for other programs.</summary>
     private const long MaxDirtyKiB = 64 << 10;
 
+    /// <summary>A disk writes about this much in the time of one flush, so a long queue may wait for more.</summary>
+    private const long KiBPerFlush = 256;
+
     private const long DirtyCheckMs = 20;
 
     private readonly FileDisk _files;
@@ -44,8 +34,8 @@ internal sealed class SharedFlush : ISharedFlush, IDisposable
     private readonly Action<Notice> _log;
     private readonly List<FileDiskFile> _unflushed = [];
     private long _checkedAt;
+    private long _dirtyKiB = long.MaxValue;
     private volatile bool _hasFailed;
-    private volatile bool _isLittleDirty;
 
     public SharedFlush(string root, FileDisk files, FailStopDisk disk, Action<Notice> log)
     {
@@ -58,18 +48,16 @@ internal sealed class SharedFlush : ISharedFlush, IDisposable
     /// <summary>The system call, which a test can make fail.</summary>
     public Action Syncfs { get; init; }
 
-    public bool IsWorthwhile
+    public bool IsWorthwhile(int flushes)
     {
-        get
+        if (_isReliable && Environment.TickCount64 is var now && now - Volatile.Read(ref _checkedAt) > DirtyCheckMs)
         {
-            if (_isReliable && Environment.TickCount64 is var now && now - Volatile.Read(ref _checkedAt) > DirtyCheckMs)
-            {
-                Volatile.Write(ref _checkedAt, now);
-                _isLittleDirty = DirtyKiB() <= MaxDirtyKiB;
-            }
-
-            return _isLittleDirty && !_hasFailed && _files.IsOneFileSystem && _disk.Failure is null;
+            Volatile.Write(ref _checkedAt, now);
+            Volatile.Write(ref _dirtyKiB, DirtyKiB());
         }
+
+        return Volatile.Read(ref _dirtyKiB) <= Math.Max(MaxDirtyKiB, flushes * KiBPerFlush)
+            && !_hasFailed && _files.IsOneFileSystem && _disk.Failure is null;
     }
 
     public bool TryFlush()

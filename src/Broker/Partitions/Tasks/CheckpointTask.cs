@@ -15,8 +15,13 @@ internal sealed class CheckpointTask(
 {
     private const long IntervalMs = 1000;
 
+    /// <summary>With more changed partitions than this, the disk is crowded, and a round has several turns.</summary>
+    private const int PartitionsPerTurn = 100;
+
     private readonly RepeatedWork _work = new(log);
     private readonly Dictionary<Partition, bool> _unsettled = []; // true: settled before the last checkpoint write
+    private readonly Queue<Partition> _round = [];
+    private bool _isCrowded;
     private bool _isDiskFull;
 
     /// <summary>The directory whose logs this task serves.</summary>
@@ -62,10 +67,13 @@ internal sealed class CheckpointTask(
             return;
         try
         {
-            // This comes first, because segments are deleted only after the new log start offset is durable.
-            TryWrite(Changed);
-            foreach (var (partition, hadSettled) in _unsettled.ToArray())
-                TryCheckpoint(partition, () => Maintain(partition, hadSettled));
+            if (_round.Count == 0)
+                BeginRound();
+            for (var i = 0; i < PartitionsPerTurn && _round.TryDequeue(out var partition); i++)
+            {
+                if (_unsettled.TryGetValue(partition, out var hadSettled))
+                    TryCheckpoint(partition, () => Maintain(partition, hadSettled));
+            }
         }
         finally
         {
@@ -73,9 +81,19 @@ internal sealed class CheckpointTask(
         }
     }
 
+    private void BeginRound()
+    {
+        // This comes first, because segments are deleted only after the new log start offset is durable.
+        TryWrite(Changed);
+        _isCrowded = _unsettled.Count > PartitionsPerTurn;
+        foreach (var partition in _unsettled.Keys)
+            _round.Enqueue(partition);
+    }
+
     private void AwaitHurried() => Unsettled.AwaitHurried(() => loop.Post(Hurry));
 
-    private void Schedule() => loop.Schedule(loop.Steady + IntervalMs, Run);
+    /// <summary>Between the turns of a round, the loop does its other work, and may stop.</summary>
+    private void Schedule() => loop.Schedule(loop.Steady + (_round.Count > 0 ? 1 : IntervalMs), Run);
 
     /// <summary>
     /// Checkpoints fast-growing logs by size, to bound what recovery must re-read. The recovery points are written
@@ -103,7 +121,7 @@ internal sealed class CheckpointTask(
 
     private void Maintain(Partition partition, bool hadSettled)
     {
-        if (!partition.Maintain(loop.Steady, _isDiskFull || Directory is { Space.IsLow: true }))
+        if (!partition.Maintain(loop.Steady, _isDiskFull || Directory is { Space.IsLow: true }, _isCrowded))
             _unsettled[partition] = false;
         else if (!hadSettled)
             _unsettled[partition] = true;

@@ -280,6 +280,14 @@ internal sealed class Segment : IRecordSource
         }
     }
 
+    /// <summary>Takes the place of <see cref="Flush"/> after a flush of the whole disk.</summary>
+    public void ConfirmFlush()
+    {
+        _isShortened = false;
+        foreach (IDiskFile file in Interlocked.Exchange(ref _unflushed, []))
+            file.Dispose();
+    }
+
     public void Read(long position, Span<byte> destination)
     {
         if (_file.Read(position, destination) < destination.Length)

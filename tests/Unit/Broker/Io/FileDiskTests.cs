@@ -81,7 +81,7 @@ public sealed class FileDiskTests : IDisposable
             Syncfs = () => _ = calls++ == 0 ? throw new IOException("Input/output error") : 0,
         };
 
-        Assert.Equal((false, false, false), (shared.TryFlush(), shared.TryFlush(), shared.IsWorthwhile));
+        Assert.Equal((false, false, false), (shared.TryFlush(), shared.TryFlush(), shared.IsWorthwhile(8)));
 
         Assert.Null(disk.Failure);
         Assert.Contains("Input/output error", Assert.Single(told), StringComparison.Ordinal);
@@ -98,7 +98,7 @@ public sealed class FileDiskTests : IDisposable
         File.CreateSymbolicLink(Path.Combine(_folder, "elsewhere"), "/dev/null");
         files.Open("elsewhere").Dispose();
 
-        Assert.Equal((false, false), (shared.IsWorthwhile, shared.TryFlush()));
+        Assert.Equal((false, false), (shared.IsWorthwhile(8), shared.TryFlush()));
     }
 
     /// <summary>What was let go is read from the disk again; what was not flushed stays.</summary>

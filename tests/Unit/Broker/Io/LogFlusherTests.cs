@@ -155,7 +155,7 @@ public sealed class LogFlusherTests
     [InlineData(false, 0)]
     public async Task WithoutASuccessfulSharedFlushEachLogFlushesItself(bool isWorthwhile, int attempts)
     {
-        var shared = new CountedFlush { IsWorthwhile = isWorthwhile, Succeeds = false };
+        var shared = new CountedFlush { IsCheap = isWorthwhile, Succeeds = false };
         using var flusher = new LogFlusher(1, _told.Add) { Shared = shared };
         var partitions = Many(flusher);
         partitions.ForEach(partition => partition.Disk.FailFlushes = true);
@@ -187,13 +187,15 @@ public sealed class LogFlusherTests
 
     private sealed class CountedFlush : ISharedFlush
     {
-        public bool IsWorthwhile { get; init; } = true;
+        public bool IsCheap { get; init; } = true;
 
         public bool Succeeds { get; init; } = true;
 
         public Action? During { get; set; }
 
         public int Count { get; private set; }
+
+        public bool IsWorthwhile(int flushes) => IsCheap;
 
         public bool TryFlush()
         {

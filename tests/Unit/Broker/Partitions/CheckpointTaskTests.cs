@@ -1,6 +1,9 @@
+using Millrace.Broker.Partitions;
 using Millrace.Broker.Partitions.Tasks;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
+using Millrace.Protocol.Wire;
+using Millrace.Unit.Core.Log;
 
 namespace Millrace.Unit.Broker.Partitions;
 
@@ -83,6 +86,41 @@ public sealed class CheckpointTaskTests
 
         Assert.Equal(
             ["The checkpoint files are written again.", "orders-0 is checkpointed again."], told[2..]);
+    }
+
+    [Fact]
+    public void AmongManyChangedLogsOnlyALargeChangeGetsASnapshot()
+    {
+        var partitions = Enumerable.Range(0, 250).Select(NewPartition).ToArray();
+        _fixture.Topics.Set(PartitionFixture.Topic("many", new Uuid(2, 2), partitions));
+        foreach (var partition in partitions)
+        {
+            var value = new string('v', partition == partitions[7] ? 20_000 : 1);
+            partition.Append(LogFixture.Batch([value]), AppendOrigin.Client, _fixture.Loop.Now, null);
+        }
+
+        Pass(60 * Second);
+
+        var snapshots = _fixture.Disk.Paths.Where(path => path.EndsWith(".snapshot", StringComparison.Ordinal));
+        Assert.StartsWith("many-7/", Assert.Single(snapshots), StringComparison.Ordinal);
+        var left = _fixture.Disk.Crash();
+        var points = new OffsetCheckpoint(left, LogCheckpoints.RecoveryPointPath);
+        Assert.All(partitions, partition =>
+        {
+            Assert.Equal(new Offset(1), points.Of(partition.Id));
+            var recovered = PartitionLog.Open(
+                left, partition.Id, LogSettings.Default, LogFixture.Now,
+                new LogOpening(false, new Offset(1), Offset.Zero) { Report = notice => Assert.Fail(notice.Text) });
+            Assert.Equal((new Offset(1), LeaderEpoch.Zero), (recovered.LogEndOffset, recovered.LatestEpoch));
+        });
+    }
+
+    private Partition NewPartition(int index)
+    {
+        var id = new TopicPartition("many", index);
+        var log = PartitionLog.Open(
+            _fixture.Disk, id, LogSettings.Default, LogFixture.Now, new LogOpening(true, Offset.Zero, Offset.Zero));
+        return new Partition(id, new Uuid(2, 2), log, _fixture) { Unsettled = _fixture.Topics.Unsettled };
     }
 
     private Offset NotedPoint() => Noted(LogCheckpoints.RecoveryPointPath);
