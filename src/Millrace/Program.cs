@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Millrace.Commands;
 using Millrace.Commands.Access;
 using Millrace.Commands.Answers;
+using Millrace.Commands.Background;
 using Millrace.Commands.Bench;
 using Millrace.Commands.Cdc;
 using Millrace.Commands.Clusters;
@@ -18,6 +19,7 @@ using Millrace.Commands.Restore;
 using Millrace.Commands.Security;
 using Millrace.Commands.Server;
 using Millrace.Commands.Sql;
+using Millrace.Commands.Status;
 using Millrace.Commands.Subjects;
 using Millrace.Commands.Topics;
 using Millrace.Commands.Verify;
@@ -43,7 +45,7 @@ public static class Program
         if (arguments is [Connect.SqlServer.Driver.DriverHost.Command])
             return RunSqlServerDriver();
         ThreadPool.SetMinThreads(Math.Max(MinPoolThreads, Environment.ProcessorCount), completionPortThreads: 1);
-        if (arguments is ["server", ..])
+        if (arguments is ["server", ..] or ["up", UpCommand.HostOption, ..])
             new Thread(Broker.Hosting.Node.Prepare) { IsBackground = true }.Start();
         if (arguments is not ["demo", ..]) // it draws a screen, and all names on it are its own
             Terminal.Protect(text => ArgumentSecrets.Redact(text, arguments));
@@ -124,6 +126,8 @@ public static class Program
 
     private static Command? Create(string name) => name switch
     {
+        "up" => UpCommand.Create(),
+        "down" => DownCommand.Create(),
         "server" => ServerCommand.Create(),
         "demo" => DemoCommand.Create(),
         "playground" => PlaygroundCommand.Create(),
@@ -150,6 +154,7 @@ public static class Program
         "transaction" => TransactionCommand.Create(),
         "security" => SecurityCommand.Create(),
         "doctor" => DoctorCommand.Create(),
+        "status" => StatusCommand.Create(),
         "verify" => VerifyCommand.Create(Terminal.OpenOutput),
         "cdc" => CdcCommand.Create(),
         "connect" => WorkerCommand.Create(),

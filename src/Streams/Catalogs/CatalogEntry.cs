@@ -35,6 +35,10 @@ public sealed record CatalogEntry(
     /// <summary>The rules under which the object was created, and which it keeps; 0 for those of 0.2.0.</summary>
     public int Rules { get; init; }
 
+    /// <summary>The defaults of a source or a view; see <see cref="ObjectDefaults"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Compatibility { get; init; }
+
     /// <summary>The schema with which the name begins; null for public.</summary>
     public string? Schema { get; init; }
 
@@ -170,6 +174,9 @@ public sealed record CatalogEntry(
     /// <summary>The wrong results of a source's pipeline, or those that a view had when it was paused.</summary>
     public IReadOnlyList<SqlFinding>? Findings { get; init; }
 
+    /// <summary>For a source or its view, what VERIFY has shown; null if it has not run.</summary>
+    public StoredVerdict? Verdict { get; init; }
+
     /// <summary>For a source, its last erasure. Each node deletes the local files that it has from before.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long Erasure { get; init; }
@@ -275,6 +282,13 @@ public sealed record CatalogEntry(
         .Select(it => $"\n/* {InComment(it.Key)} is {InComment(it.Value)} */"));
 }
 
+/// <param name="At">The beginning of the last comparison.</param>
+/// <param name="EqualAt">The beginning of the last one that has found no difference.</param>
+public sealed record StoredVerdict(DateTimeOffset At, DateTimeOffset? EqualAt)
+{
+    internal bool Differs => EqualAt != At;
+}
+
 public sealed record StoredColumn(string Name, string Type, bool IsKey);
 
 /// <summary>Adds a column, drops or renames one, or changes the type of one that exists.</summary>
@@ -323,8 +337,11 @@ public sealed record SourceCapture(string Connector, IReadOnlyList<string> Decla
 
     public DatabaseFacts? Facts { get; init; }
 
-    /// <summary>Its pipeline's definition, which only that reads; null if an earlier release has created it.</summary>
+    /// <summary>Its pipeline's definition; null if an earlier release has created it.</summary>
     public string? Definition { get; init; }
+
+    /// <summary>Whether its tables have no topics, even if the capture writes some for another reader.</summary>
+    internal bool LacksTopics => Definition is { } json && JsonElement.Parse(json).TryGetProperty("topics", out _);
 
     /// <summary>The statements that have changed that definition, without their logins.</summary>
     public IReadOnlyList<string>? Statements { get; init; }

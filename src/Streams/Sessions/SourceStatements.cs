@@ -24,7 +24,7 @@ internal sealed class SourceStatements(SessionContext session)
         var connector = capture.Capture.Connector;
         var source = EntryOf(statement, draft, capture);
         Declare(await session.Engine.CatalogAsync(cancellation));
-        await capture.Start();
+        await capture.Start(source.Id);
         try
         {
             await session.Engine.ChangeAsync(it => Task.FromResult(Declare(it)), CancellationToken.None);
@@ -35,11 +35,13 @@ internal sealed class SourceStatements(SessionContext session)
             var latest = await session.Engine.CatalogAsync(CancellationToken.None);
             if (!capture.IsShared && latest.Entries.Values.All(it => it.Capture?.Connector != connector))
                 await connectors.ReleaseCaptureAsync(connector);
+            else if (latest.Entries.Values.All(it => it.Id != source.Id))
+                await connectors.ForgetAsync(source);
             throw;
         }
         if (capture.IsShared)
             session.Inform($"source \"{source.Name}\" shares connector {connector}");
-        else if (!statement.Options.Any(option => option.Name.Text is "events" or "no_topics"))
+        else if (!capture.Capture.LacksTopics && !statement.Options.Any(it => it.Name.Text is "events" or "no_topics"))
             session.Inform("the tables' topics have Debezium's encoded values. For plain ones, create a source "
                 + "WITH (events = 'json')");
         foreach (var warning in capture.Warnings)
@@ -94,22 +96,25 @@ internal sealed class SourceStatements(SessionContext session)
         where option.Name.Text != "password"
         select $"{option.Name.Text} = {SqlText.Quote(option.Name.Text == "url" ? "..." : option.Value)}");
 
-    private CatalogEntry EntryOf(CreateSource statement, CatalogEntry draft, PlannedCapture capture) =>
-        draft with
+    private CatalogEntry EntryOf(CreateSource statement, CatalogEntry draft, PlannedCapture capture)
+    {
+        var server = session.Engine.Host.Compatibility;
+        var defaults = DefaultsOption.In(statement.Options) ?? server;
+        return draft.WithDefaults(defaults, server) with
         {
             Id = CatalogEntry.NewId(),
-            Rules = IsNative(statement) ? CatalogEntry.NativeRules : draft.Rules,
-            Sql = TextOf(statement, capture.Database),
+            Rules = (IsNative(statement) ?? defaults.HasNativeSemantics) ? CatalogEntry.NativeRules : draft.Rules,
+            Sql = DefaultsOption.RemovedFrom(TextOf(statement, capture.Database)),
             Capture = capture.Capture with
             {
                 Aliases = AliasesOf(statement, capture.Tables),
-                HasFlatNames = !session.Engine.Host.Compatibility.KeepsSourceSchemas,
+                HasFlatNames = !defaults.KeepsSourceSchemas,
             },
         };
+    }
 
-    private static bool IsNative(CreateSource statement) =>
-        new Options(statement.Options.Where(it => it.Name.Text == NativeOption), NativeOption).Flag(NativeOption)
-        ?? false;
+    private static bool? IsNative(CreateSource statement) =>
+        new Options(statement.Options.Where(it => it.Name.Text == NativeOption), NativeOption).Flag(NativeOption);
 
     private static Catalog With(Catalog catalog, CreateSource statement, CatalogEntry source, PlannedCapture capture)
     {

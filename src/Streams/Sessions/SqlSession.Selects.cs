@@ -33,7 +33,7 @@ public sealed partial class SqlSession
     }
 
     private PlanCache.Slot? SlotOf(StatementShape shape, Catalog catalog) =>
-        _plans.Find(shape.Text, catalog, SearchPath, _session.TimeZone.Name);
+        _plans.Find(shape.Text, catalog, SearchPath, _session.TimeZone?.Name ?? "");
 
     private CachedPlan? CachedPlanOf(
         Statement statement, IReadOnlyList<SqlParameter> parameters, Catalog catalog, out StatementShape shape)
