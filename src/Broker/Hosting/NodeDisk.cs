@@ -21,7 +21,9 @@ internal sealed class NodeDisk : IDisposable
         var cache = settings[BrokerConfigs.LogPageCacheBytes] is var given and not 0 ? given
             : CachedPages.DefaultBudget;
         Directory = directory;
-        Files = new FileDisk(directory.Path, Math.Max(OpenFiles.ForLogs / among, 2), cache < 0 ? cache : cache / among);
+        Files = new FileDisk(
+            directory.Path, Math.Max(OpenFiles.ForLogs / among, 2), cache < 0 ? cache : cache / among,
+            new HandleReserve(Math.Max(OpenFiles.ReservedForLogs / among, 2), OpenFiles.FirstScarce));
         Disk = new FailStopDisk(Files, directory.Path);
         _shared = new SharedFlush(directory.Path, Files, Disk, log);
         Flusher = new LogFlusher(FlusherThreads, log) { AfterFlush = Files.TrimCache, Shared = _shared };

@@ -9,7 +9,7 @@ internal static partial class OpenFiles
     private const int ResourceOpenFiles = 7;
     private const int Unknown = 1024;
     private const int MinForLogs = 16;
-    private const int MaxLentPerLoop = 128;
+    private const int MaxReservedForLogs = 1024;
 
     /// <summary>The runtime keeps two descriptors for each assembly that it has loaded.</summary>
     private const int ForRuntime = 320;
@@ -23,20 +23,27 @@ internal static partial class OpenFiles
     /// <summary>The descriptors for logs: an eighth of the limit, as they may need twice that for a while.</summary>
     public static int ForLogs => Math.Max(Limit / 8, MinForLogs);
 
+    /// <summary>The part of <see cref="ForLogs"/> that connections can never take.</summary>
+    public static int ReservedForLogs => Math.Min(ForLogs, MaxReservedForLogs);
+
+    /// <summary>A new descriptor gets the lowest free number, so one from here on shows that they get scarce.</summary>
+    public static int FirstScarce => Limit / 2;
+
     /// <summary>The descriptors per loop that unsent responses may keep open, even for deleted files.</summary>
-    public static int ToLendPerLoop => Math.Min(ForLogs / 8, MaxLentPerLoop);
+    public static int ToLendPerLoop => ReservedForLogs / 8;
 
     /// <summary>The maximum number of HTTP connections.</summary>
     public static int ForHttp => Math.Clamp(Limit / 16, 8, 4096);
 
     /// <summary>The highest descriptor number that a Kafka client connection may keep.</summary>
-    public static int LastForClients => Limit - ForHttp - ForLogs - ForConnectors;
+    public static int LastForClients => Limit - ForHttp - ReservedForLogs - ForConnectors;
 
     private static int ForConnectors => Math.Min(Limit / 32, 1024);
 
     /// <summary>The maximum number of Kafka client connections: what all other users leave.</summary>
     public static int ForClients(int loops) => Math.Max(
-        Limit - ForRuntime - ForConnectors - ForHttp - (2 * ForLogs) - Math.Min(loops * ToLendPerLoop, Limit / 8),
+        Limit - ForRuntime - ForConnectors - ForHttp - (2 * ReservedForLogs)
+            - Math.Min(loops * ToLendPerLoop, Limit / 8),
         MinClients);
 
     /// <summary>The descriptors that are open now.</summary>

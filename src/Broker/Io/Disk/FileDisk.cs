@@ -26,10 +26,11 @@ internal sealed class FileDisk : IDisk
     /// <param name="maxHandles">The maximum number of open descriptors, except for files with unflushed
     /// writes.</param>
     /// <param name="cacheBytes">The recently written bytes to keep in the page cache; negative for no limit.</param>
-    public FileDisk(string root, int maxHandles, long cacheBytes = -1)
+    /// <param name="reserve">Replaces <paramref name="maxHandles"/> while descriptors are scarce.</param>
+    public FileDisk(string root, int maxHandles, long cacheBytes = -1, HandleReserve? reserve = null)
     {
         _root = Path.GetFullPath(root);
-        _handles = new FileHandles(maxHandles);
+        _handles = new FileHandles(maxHandles, reserve);
         _written = new CachedPages(cacheBytes);
         _read = new CachedPages(cacheBytes < 0 ? cacheBytes : ReadBudget);
         Guarded(() => Directory.CreateDirectory(_root));
@@ -38,7 +39,7 @@ internal sealed class FileDisk : IDisk
     }
 
     public FileDisk(string root)
-        : this(root, OpenFiles.ForLogs)
+        : this(root, OpenFiles.ReservedForLogs)
     {
     }
 

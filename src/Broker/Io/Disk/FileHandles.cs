@@ -2,6 +2,9 @@ using Millrace.Broker.Io.Linux;
 
 namespace Millrace.Broker.Io.Disk;
 
+/// <summary>The descriptors that a disk keeps once it gets one whose number shows that they are scarce.</summary>
+internal sealed record HandleReserve(int Handles, int FirstScarce);
+
 /// <summary>
 /// The files of a <see cref="FileDisk"/> that hold a descriptor. Beyond the limit, the least recently used are closed.
 /// Owned by the disk and thread-safe; the lock is never held during I/O, and reads never take it.
@@ -9,23 +12,24 @@ namespace Millrace.Broker.Io.Disk;
 /// 2. Files with unflushed writes may exceed the limit, up to twice the limit or until the process runs out of
 /// descriptors. An open then first flushes the oldest of them, which applies backpressure to a producer that writes to
 /// more files than may be open.
+/// 3. When the process runs short of descriptors, the limit falls to the reserve until the next sweep for idle files.
 /// </summary>
 internal sealed class FileHandles
 {
-    private readonly int _max;
-    private readonly int _share; // files closed per sweep, because finding the oldest scans them all
+    private readonly int _usualMax;
+    private readonly HandleReserve? _reserve;
     private readonly Lock _lock = new();
     private readonly List<FileDiskFile> _open = [];
     private readonly HashSet<FileDiskFile> _written = []; // the open files that may have unflushed writes
     private long _now;
     private long _lastSweep;
     private int _sweepThreshold;
+    private volatile int _max;
 
-    public FileHandles(int max)
+    public FileHandles(int max, HandleReserve? reserve)
     {
-        _max = max;
-        _share = Math.Max(max / 8, 1);
-        _sweepThreshold = max;
+        _usualMax = _max = _sweepThreshold = max;
+        _reserve = reserve;
     }
 
     /// <summary>A logical clock that orders uses. It advances with each open.</summary>
@@ -40,6 +44,9 @@ internal sealed class FileHandles
         }
     }
 
+    /// <summary>The files closed per sweep, because finding the oldest scans them all.</summary>
+    private int Share => Math.Max(_max / 8, 1);
+
     /// <summary>Opens a file, first closing others if necessary.</summary>
     public int Open(string path, bool create)
     {
@@ -47,11 +54,14 @@ internal sealed class FileHandles
             Evict();
         try
         {
-            return Native.Open(path, create);
+            var descriptor = Native.Open(path, create);
+            if (descriptor >= _reserve?.FirstScarce && _max > _reserve.Handles)
+                Volatile.Write(ref _sweepThreshold, _max = _reserve.Handles);
+            return descriptor;
         }
         catch (TooManyOpenFilesException)
         {
-            FlushAndClose(_share);
+            FlushAndClose(Share);
             return Native.Open(path, create);
         }
     }
@@ -105,7 +115,7 @@ internal sealed class FileHandles
             idle = [.. _open.Where(file => file.LastUse < _lastSweep)];
             Volatile.Write(ref _now, _now + 1);
             _lastSweep = _now;
-            Volatile.Write(ref _sweepThreshold, _max);
+            Volatile.Write(ref _sweepThreshold, _max = _usualMax);
         }
 
         Close(idle);
@@ -113,12 +123,13 @@ internal sealed class FileHandles
 
     private void Evict()
     {
-        Close(Oldest(unflushed: false, Count - _max + _share));
-        if (Count is var count && count >= 2 * _max)
-            FlushAndClose(count - (2 * _max) + _share);
+        var max = _max;
+        Close(Oldest(unflushed: false, Count - max + Share));
+        if (Count is var count && count >= 2 * max)
+            FlushAndClose(count - (2 * max) + Share);
 
         // If all are still needed, sweep again only after several more opens.
-        Volatile.Write(ref _sweepThreshold, Math.Clamp(Count + _share, _max, 2 * _max));
+        Volatile.Write(ref _sweepThreshold, Math.Clamp(Count + Share, max, 2 * max));
     }
 
     private void FlushAndClose(int wanted)

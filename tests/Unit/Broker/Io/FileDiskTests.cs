@@ -44,6 +44,19 @@ public sealed class FileDiskTests : IDisposable
         Assert.ThrowsAny<IOException>(() => disk.FlushDirectory("none"));
     }
 
+    [Theory]
+    [InlineData(int.MaxValue, 50)]
+    [InlineData(0, 10)]
+    public void Only_the_reserve_stays_open_when_descriptors_are_scarce(int firstScarce, int expected)
+    {
+        var disk = new FileDisk(_folder, maxHandles: 100, reserve: new HandleReserve(10, firstScarce));
+
+        var files = Enumerable.Range(0, 50).Select(number => disk.Open($"{number}")).ToList();
+
+        Assert.Equal(expected, disk.Handles);
+        files.ForEach(file => file.Dispose());
+    }
+
     [Fact]
     public void A_shared_flush_lets_descriptors_close_unless_the_disk_has_failed()
     {
