@@ -49,19 +49,10 @@ internal sealed class LibrdkafkaMember
     private void Consume(ConsumerConfig config, string prefix)
     {
         var consumer = new ConsumerBuilder<Ignore, string>(config).SetLogHandler((_, _) => { }).Build();
-        consumer.Subscribe([prefix + Sequence.Lasting, prefix + Sequence.Passing]);
+        consumer.Subscribe(prefix + Sequence.Lasting);
         do
         {
-            try
-            {
-                consumer.Consume(PollMs);
-            }
-            catch (ConsumeException missing) when (missing.Error.Code
-                is ErrorCode.UnknownTopicOrPart or ErrorCode.Local_UnknownTopic or ErrorCode.Local_UnknownPartition)
-            {
-                // librdkafka reports that a topic of the subscription does not exist, and continues.
-            }
-
+            consumer.Consume(PollMs);
             _metadata = consumer.ConsumerGroupMetadata;
             _partitions = consumer.Assignment.Count;
         }

@@ -14,7 +14,7 @@ internal sealed class Sequence
     /// <summary>The topic that exists throughout. All members read it.</summary>
     public const string Lasting = "lasting";
 
-    /// <summary>A topic that comes and goes. All members but those of a streams group read it.</summary>
+    /// <summary>A topic that comes and goes. Members may read it, unless they are in a streams group.</summary>
     public const string Passing = "passing";
 
     /// <summary>The last value in each partition.</summary>
@@ -30,19 +30,21 @@ internal sealed class Sequence
     private readonly List<Topic> _topics = [];
     private readonly Producer[] _producers = [new("first"), new("second")];
     private readonly Group[] _groups;
+    private readonly bool _isPassingRead;
     private int _lastNumber;
 
-    private Sequence(int seed, IEnumerable<string> kinds)
+    private Sequence(int seed, IEnumerable<string> kinds, bool isPassingRead)
     {
+        _isPassingRead = isPassingRead;
         _random = new Random(seed);
         _groups = [.. kinds.Select(kind => new Group(kind))];
     }
 
     public static IReadOnlyList<string> AllKinds { get; } = [Classic, Consumer, Share, Streams];
 
-    public static IReadOnlyList<Step> Draw(int seed, IEnumerable<string> kinds)
+    public static IReadOnlyList<Step> Draw(int seed, IEnumerable<string> kinds, bool isPassingRead = true)
     {
-        var sequence = new Sequence(seed, kinds);
+        var sequence = new Sequence(seed, kinds, isPassingRead);
         sequence.Create(Lasting);
         for (var i = 0; i < Choices; i++)
             sequence.Choose();
@@ -271,7 +273,9 @@ internal sealed class Sequence
     {
         Group = group.Name,
         Value = group.Members.Count,
-        Partitions = group.Name == Streams ? _topics[0].Partitions + 1 : _topics.Sum(topic => topic.Partitions),
+        Partitions = group.Name == Streams ? _topics[0].Partitions + 1
+            : _isPassingRead ? _topics.Sum(topic => topic.Partitions)
+            : _topics[0].Partitions,
     });
 
     /// <summary>A client that closes while it joins may stay a member, so only a settled one is the last.</summary>
