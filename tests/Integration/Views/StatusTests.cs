@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Integration.Commands;
 using Millrace.Integration.Connect;
+using Millrace.Integration.Pipelines;
 using Millrace.Integration.Sinks.Jdbc;
 using Millrace.Shared;
 
@@ -40,13 +41,14 @@ public sealed class StatusTests
             """);
         await using var server = _server = await MillraceServer.Start();
         await SqlAsync($"CREATE SOURCE shop FROM 'mysql://root@127.0.0.1:{database.Port}/shop' FOR ALL TABLES "
-            + "WITH (mask = 't.secret', \"where\" = 't:id < 10'); CREATE MATERIALIZED VIEW names AS SELECT name FROM t");
+            + "WITH (mask = 't.secret', \"where\" = 't:id < 10');"
+            + "CREATE MATERIALIZED VIEW names AS SELECT name FROM t");
         await database.ScriptAsync("INSERT INTO t VALUES (3, 'salt', 'd', 0.10, now(3)), (40, 'oil', 'e', 9, NULL)");
         Assert.Contains("t: equal, with 3 row(s)", await RunAsync(0, "verify", "shop"));
 
         await database.ScriptAsync("SET sql_log_bin = 0; UPDATE t SET name = 'rum' WHERE id = 2");
         Assert.Contains("only in the database: (2, rum, ***, NULL, NULL)", await RunAsync(1, "verify", "shop"));
-        Assert.Contains("ALTER SOURCE shop RESYNC", await RunAsync(1, "status", "names"));
+        Assert.Contains("ALTER SOURCE \"shop\" RESYNC", await RunAsync(1, "status", "names"));
         Assert.Contains("view names: not compared", await RunAsync(1, "verify", "names"));
 
         await SqlAsync("ALTER SOURCE shop RESYNC; FLUSH");
@@ -141,9 +143,14 @@ public sealed class StatusTests
 
     private async Task AFailedSinkFailsStatusAndDoctorAsync()
     {
-        await InProcess.Run("no row\n", "produce", "events.public.clicks", "-b", _server.Bootstrap);
+        await InProcess.Run("key:no row\n", "produce", "events.public.clicks", "-k", ":", "-b", _server.Bootstrap);
         await Poll.Until(async () => (await TryAsync("status", "loader")).Code == 1, () => _server.Errors);
-        string[] outputs = [await RunAsync(1, "status"), await RunAsync(1, "doctor", "-b", _server.Bootstrap)];
+        string[] doctor = ["doctor", "-b", _server.Bootstrap, "--http", _server.Http];
+        string[] outputs =
+        [
+            await RunAsync(1, "status"), await PipelineCommands.RunAsync(0, doctor),
+            await PipelineCommands.RunWithAsync("MILLRACE_COMPATIBILITY=0.7", 1, doctor),
+        ];
         foreach (var output in outputs)
         {
             Assert.Contains("Connector loader has failed", output);
