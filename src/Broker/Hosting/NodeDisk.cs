@@ -21,7 +21,9 @@ internal sealed class NodeDisk : IDisposable
         var cache = settings[BrokerConfigs.LogPageCacheBytes] is var given and not 0 ? given
             : CachedPages.DefaultBudget;
         Directory = directory;
-        Files = new FileDisk(directory.Path, Math.Max(OpenFiles.ForLogs / among, 2), cache < 0 ? cache : cache / among);
+        Files = new FileDisk(
+            directory.Path, Math.Max(OpenFiles.ForLogs / among, 2), cache < 0 ? cache : cache / among,
+            new HandleReserve(Math.Max(OpenFiles.ReservedForLogs / among, 2), OpenFiles.FirstScarce));
         Disk = new FailStopDisk(Files, directory.Path);
         _shared = new SharedFlush(directory.Path, Files, Disk, log);
         Flusher = new LogFlusher(FlusherThreads, log) { AfterFlush = Files.TrimCache, Shared = _shared };
@@ -37,6 +39,8 @@ internal sealed class NodeDisk : IDisposable
     public FailStopDisk Disk { get; }
 
     public LogFlusher Flusher { get; }
+
+    public ISharedFlush Shared => _shared;
 
     public Loop Maintenance { get; }
 
@@ -57,9 +61,8 @@ internal sealed class NodeDisk : IDisposable
     }
 
     /// <summary>Flushes the queued partitions. Call after <see cref="StopLoops"/>.</summary>
-    public void Dispose()
-    {
-        Flusher.Dispose();
-        _shared.Dispose();
-    }
+    public void StopFlusher() => Flusher.Dispose();
+
+    /// <summary>Call after the logs are closed.</summary>
+    public void Dispose() => _shared.Dispose();
 }

@@ -129,6 +129,8 @@ internal sealed partial class SimBroker
         Sockets.Close(isSilent: false);
         _parts!.StopCleaner();
         _flushQueue.Drain();
+        if (_world.Seed % 2 == 0)
+            _parts.PrepareClose(_parts.Directories.Metadata, Node.Disk);
         if (_parts.Close())
             DiskFiles.WriteAtomically(_disk, CleanShutdown, """{"version":0,"brokerEpoch":-1}""");
         if (_second is { IsClosed: true })
@@ -247,8 +249,11 @@ internal sealed partial class SimBroker
         return new([_second]) { Removed = second.Removed };
     }
 
-    private void Serve(ApiTable apis) =>
-        Listen(_listener, new RequestDispatcher(PlantedBugs.Into(_world.Bug, apis.Handlers())), loops: 2);
+    private void Serve(ApiTable apis)
+    {
+        var handlers = PlantedBugs.Into(_world.Bug, apis.Handlers(), _parts!.Coordinators.Transactions);
+        Listen(_listener, new RequestDispatcher(handlers), loops: 2);
+    }
 
     private void Listen(BrokerListener listener, RequestDispatcher dispatcher, int loops) => Sockets.Listen(
         listener,

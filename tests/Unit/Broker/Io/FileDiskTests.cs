@@ -44,6 +44,19 @@ public sealed class FileDiskTests : IDisposable
         Assert.ThrowsAny<IOException>(() => disk.FlushDirectory("none"));
     }
 
+    [Theory]
+    [InlineData(int.MaxValue, 50)]
+    [InlineData(0, 10)]
+    public void Only_the_reserve_stays_open_when_descriptors_are_scarce(int firstScarce, int expected)
+    {
+        var disk = new FileDisk(_folder, maxHandles: 100, reserve: new HandleReserve(10, firstScarce));
+
+        var files = Enumerable.Range(0, 50).Select(number => disk.Open($"{number}")).ToList();
+
+        Assert.Equal(expected, disk.Handles);
+        files.ForEach(file => file.Dispose());
+    }
+
     [Fact]
     public void A_shared_flush_lets_descriptors_close_unless_the_disk_has_failed()
     {
@@ -81,7 +94,7 @@ public sealed class FileDiskTests : IDisposable
             Syncfs = () => _ = calls++ == 0 ? throw new IOException("Input/output error") : 0,
         };
 
-        Assert.Equal((false, false, false), (shared.TryFlush(), shared.TryFlush(), shared.IsWorthwhile));
+        Assert.Equal((false, false, false), (shared.TryFlush(), shared.TryFlush(), shared.IsWorthwhile(8)));
 
         Assert.Null(disk.Failure);
         Assert.Contains("Input/output error", Assert.Single(told), StringComparison.Ordinal);
@@ -98,7 +111,7 @@ public sealed class FileDiskTests : IDisposable
         File.CreateSymbolicLink(Path.Combine(_folder, "elsewhere"), "/dev/null");
         files.Open("elsewhere").Dispose();
 
-        Assert.Equal((false, false), (shared.IsWorthwhile, shared.TryFlush()));
+        Assert.Equal((false, false), (shared.IsWorthwhile(8), shared.TryFlush()));
     }
 
     /// <summary>What was let go is read from the disk again; what was not flushed stays.</summary>
