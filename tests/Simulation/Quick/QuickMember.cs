@@ -1,6 +1,5 @@
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
-using Millrace.Protocol.Wire;
 using Millrace.Shared.Sequences;
 
 namespace Millrace.Simulation.Quick;
