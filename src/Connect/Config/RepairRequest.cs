@@ -29,9 +29,16 @@ internal sealed record RepairRequest(long Id, string Pipeline, IReadOnlyList<str
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsOfComparison { get; init; }
 
+    /// <summary>Whether its user means only that reader, and nothing shows that the capture lacks changes.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsOfOneReader { get; init; }
+
     /// <summary>Whether a restore of the server has made it, and no user.</summary>
     [JsonIgnore]
     public bool IsOfRestore => Pipeline is "";
+
+    /// <summary>Whether a reader of the capture must copy the tables.</summary>
+    public bool Concerns(string reader) => Pipeline == reader || !(IsOfComparison || IsOfOneReader);
 
     /// <summary>The property's value in a capture that was restored at a time.</summary>
     public static string AppendRestore(IReadOnlyDictionary<string, string> capture, long timeMs) =>
@@ -70,7 +77,7 @@ internal sealed record RepairRequest(long Id, string Pipeline, IReadOnlyList<str
     {
         var kept = requests.TakeLast(MaxKept).ToList();
         if (requests.Count > MaxKept)
-            kept[0] = kept[0] with { Tables = null, IsResync = false, KeepsRows = false, IsOfComparison = false };
+            kept[0] = new(kept[0].Id, kept[0].Pipeline, Tables: null) { OverwritesTarget = kept[0].OverwritesTarget };
 
         // A dollar sign is escaped, so that no table's name is taken for a reference to a secret.
         return JsonSerializer.Serialize(kept).Replace("$", @"\u0024", StringComparison.Ordinal);

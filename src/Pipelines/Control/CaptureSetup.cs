@@ -22,6 +22,17 @@ internal sealed record CaptureChoice(NearbySource? Shared, string? Topics)
 
     /// <summary>Say why the database gets a further capture, or what the reader inherits.</summary>
     public IReadOnlyList<Finding> Hints { get; init; } = [];
+
+    /// <summary>
+    /// A stream that gets its own topics under earlier defaults keeps the first defaults that have those, so that its
+    /// export shares a capture too.
+    /// </summary>
+    public PipelineDefinition Complete(PipelineDefinition reader, Compatibility defaults) => reader with
+    {
+        Topics = Topics,
+        Compatibility = Topics is null || defaults.WritesTopicsOnRequest ? reader.Compatibility
+            : Compatibility.Columns.First(it => it.WritesTopicsOnRequest).Name,
+    };
 }
 
 /// <summary>Finds the source connector that a request can share, or a name for a new one.</summary>

@@ -172,7 +172,7 @@ public sealed class PipelineControl(IConnectors connectors)
         CheckResync(tables, overwritesTarget);
         var named = tables.Count == 0 ? null : await FullNamesAsync(source.Status, tables);
         await PipelineRepairs.RequestOfCaptureAsync(
-            connectors, source.Status.Capture, source.Name, named, overwritesTarget);
+            connectors, source.Status.Capture, source.Name, named, overwritesTarget, source.Sink);
     }
 
     private static void CheckResync(IReadOnlyList<string> tables, bool overwritesTarget)

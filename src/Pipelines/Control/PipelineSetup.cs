@@ -96,7 +96,7 @@ internal sealed partial class PipelineSetup(
         await new CaptureChecks(connectors, capture).ConnectAsync(remedy: null, cancellation);
         await Identities.RequireTwoAsync(capture, _target);
         source = source.With(await NamingAsync(capture, choice));
-        var definition = await DefineAsync(capture) with { Topics = choice.Topics };
+        var definition = choice.Complete(await DefineAsync(capture), Captures.Defaults);
         var own = choice.Topics == TopicOptions.Own ? new OwnTopics(name, prefix, definition) : null;
 
         // The checks of the source depend on the events that are made of its changes.

@@ -8,7 +8,7 @@ namespace Millrace.Pipelines.Cutover;
 internal sealed record CutoverBasis(PipelineDefinition Definition, long RepairId)
 {
     public static CutoverBasis Of(string pipeline, PipelineDefinition definition, IEnumerable<RepairRequest> repairs) =>
-        new(definition, repairs.LastOrDefault(it => !it.IsOfComparison || it.Pipeline == pipeline)?.Id ?? 0);
+        new(definition, repairs.LastOrDefault(it => it.Concerns(pipeline))?.Id ?? 0);
 
     /// <summary>Why the evidence does not hold for the pipeline as it is now; null if it does.</summary>
     public string? ObstacleIn(CutoverBasis now)

@@ -16,7 +16,8 @@ internal static class RestoreGuard
     public static async Task PassAsync(TargetCursor cursor, CancellationToken cancellation)
     {
         var (parts, state, name) = (cursor.Parts, cursor.State, cursor.Policy.Pipeline);
-        var requests = cursor.Policy.Repairs().Where(it => it.Id > state.RepairId && !it.IsOfComparison).ToList();
+        var requests = cursor.Policy.Repairs()
+            .Where(it => it.Id > state.RepairId && !it.IsOfComparison && it.Concerns(name)).ToList();
         await NoteCutoverAsync(cursor, cancellation);
         var isRestored = requests.Exists(request => request.IsOfRestore);
         if (parts.Cutover is null && (state.CutoverId ?? cursor.State.CutoverId) is { } id

@@ -68,7 +68,7 @@ internal sealed class TargetCursor(
             var isNew = request.Id > progress.Summary.RepairId;
             var keepsRows = request.IsResync && !parts.Deletions.Defaults.CopyDeletesExtraRows;
             var isOwn = request.Pipeline == policy.Pipeline;
-            State = request.IsOfComparison && !isOwn ? State with { RepairId = request.Id }
+            State = !request.Concerns(policy.Pipeline) ? State with { RepairId = request.Id }
                 : State.Take(request, isOwn: isNew && isOwn, keepsRows);
         }
 

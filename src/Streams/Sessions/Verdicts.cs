@@ -1,5 +1,4 @@
 using Millrace.Streams.Catalogs;
-using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Sessions;

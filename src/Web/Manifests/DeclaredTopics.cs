@@ -102,11 +102,17 @@ internal sealed class DeclaredTopics(ManifestScope scope) : ISectionControl
         var prefixes = DeclaredConnectors.CapturesOf(scope).Select(
             it => scope.Planned.GetValueOrDefault(it)?.GetValueOrDefault(CaptureProperties.TopicPrefix)).ToList();
         prefixes.AddRange(scope.Planned.Where(it => OwnTopics.AreOf(it.Value)).Select(it => it.Key));
+
+        // Files of release 0.6.0 declare the migrations' topic of a capture that has its defaults.
+        var ofMigrations = scope.Planned.Where(it => HasTopicsOnRequest(it.Value))
+            .Select(it => it.Value.GetValueOrDefault(CaptureProperties.TopicPrefix, it.Key) + ".migrations")
+            .ToHashSet();
         return topic => topic switch
         {
             _ when SystemTopics.Include(topic) || topic == scope.RegistryTopic => "the server",
             _ when RemovedRows.AreIn(topic) => "a sink's repair",
             _ when ofSql.Contains(topic) => "a view or a source",
+            _ when ofMigrations.Contains(topic) => "a pipeline or a source",
             _ => prefixes.OfType<string>().Any(prefix => IsOfCapture(topic, prefix)) ? "a pipeline or a source" : null,
         };
     }
@@ -118,6 +124,9 @@ internal sealed class DeclaredTopics(ManifestScope scope) : ISectionControl
         || _reports.Any(it => scope.Planned.ContainsKey(it.Name)
             && (it.DeadLetterTopic == topic || it.ActiveTopics.Contains(topic)));
 
+    private static bool HasTopicsOnRequest(IReadOnlyDictionary<string, string> connector) =>
+        Compatibility.Find(connector.GetValueOrDefault(Compatibility.Setting, "")) is { WritesTopicsOnRequest: true };
+
     private static IEnumerable<string> TopicsOf(Catalog catalog, Func<CatalogEntry, bool> selects) =>
         catalog.Entries.Values.Where(selects).Select(catalog.RelationOf).Select(it => it.Topic ?? it.OutputTopic)
             .OfType<string>();
@@ -126,8 +135,7 @@ internal sealed class DeclaredTopics(ManifestScope scope) : ISectionControl
     private static bool IsOfCapture(string topic, string prefix) =>
         topic == $"{prefix}-journal" || topic == StateTopic.NameOf(prefix)
         || topic == SourceProperties.OffsetsTopicOf(prefix) || topic == OwnTopics.CheckpointsOf(prefix)
-        || (topic.Split('.') is [_, "transaction" or "message" or "migrations"] or [_, _, _, ..]
-            && topic.Split('.')[0] == prefix);
+        || (topic.Split('.') is [_, "transaction" or "message"] or [_, _, _, ..] && topic.Split('.')[0] == prefix);
 
     private static bool Names(IReadOnlyDictionary<string, string> connector, string topic) =>
         connector.Any(property => property switch

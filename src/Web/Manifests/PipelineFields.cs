@@ -100,6 +100,10 @@ internal sealed class PipelineFields(ManifestScope scope)
             .SelectMany(property => SourceProperties.ColumnsIn(stored.Capture, property));
         if (SourceProperties.TablesIn(stored.Capture) is null || columns.Contains(null))
             scope.Warnings.Add($"{section.Kind} {name} lacks the lists that were set on {stored.Status.Capture}");
+        var prefix = stored.Capture.GetValueOrDefault(CaptureProperties.TopicPrefix, name);
+        if (defaults.WritesTopicsOnRequest && stored.Definition.Topics is null && prefix != name)
+            scope.Warnings.Add($"the topics of {section.Kind} {name} begin with {prefix}, the name of its capture. On "
+                + "another server, the file's first reader of that database names them");
         var declared = new Declaration(section, name, values) { Implied = [Adopt.Name] };
         var omitsTopics = defaults.WritesTopicsOnRequest && !stored.Status.IsStream
             && stored.Definition is { Events: null, Partitions: null };

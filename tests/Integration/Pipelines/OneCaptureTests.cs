@@ -195,6 +195,55 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
     }
 
     [Fact]
+    public async Task ARepairOfOneReaderDeletesNothingInAnothersTarget()
+    {
+        await StartAsync("0.7");
+        await ReplicateAsync();
+        await StreamAsync();
+        await SqlAsync($"CREATE SOURCE {_name} FROM '{_url}' FOR ALL TABLES");
+        await _copy.RunAsync("INSERT INTO refunds VALUES (-1)");
+
+        await _server.RunAsync(0, "pipeline", "resync", Stream, "--wait");
+        await SqlAsync($"ALTER SOURCE {_name} RESYNC; FLUSH");
+        await _source.RunAsync("INSERT INTO refunds VALUES (2)");
+        await RequireEqualAsync();
+        Assert.Equal(["-1", "1", "2"], await _copy.LinesAsync("TABLE refunds"));
+
+        await _server.RunAsync(0, "pipeline", "resync", _name, "--wait");
+        Assert.Equal(["1", "2"], await _copy.LinesAsync("TABLE refunds"));
+    }
+
+    [Fact]
+    public async Task WithoutTheSettingAFileGivesAStreamItsOwnTopicsAgain()
+    {
+        await StartAsync(compatibility: null);
+        await ReplicateAsync();
+        await StreamAsync();
+        await File.WriteAllTextAsync(_file, await _server.RunAsync(0, "export"), TestContext.Current.CancellationToken);
+        var topics = TableTopics();
+        foreach (var name in new[] { Stream, _name })
+            await _server.RunAsync(0, "pipeline", "delete", name);
+        await _copy.RunAsync("DROP TABLE orders, people, refunds");
+        await Poll.Until(() => Topics().Count == 0, () => string.Join(' ', Topics()));
+
+        await _server.RunAsync(0, "apply", _file);
+
+        await Poll.Until(() => TableTopics().SequenceEqual(topics), () => string.Join(' ', Topics()));
+        Assert.Single(await SlotsAsync());
+    }
+
+    [Fact]
+    public async Task AFileOfRelease060MayDeclareAStreamsMigrations()
+    {
+        await StartAsync(compatibility: null);
+        await StreamAsync();
+        var file = $"topics:\n  {_name}.migrations:\n";
+        await File.WriteAllTextAsync(_file, file, TestContext.Current.CancellationToken);
+
+        Assert.Contains("No changes", await _server.RunAsync(0, "apply", _file));
+    }
+
+    [Fact]
     public async Task SqlKnowsThatAStreamWritesItsTopics()
     {
         await StartAsync("0.7");

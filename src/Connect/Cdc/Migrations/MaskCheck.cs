@@ -116,7 +116,8 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
         throw new ConnectorException(
             $"{rule.Property} hides {original.FullName}.{secret}, which {relation} {name} and would be published "
             + "unchanged",
-            hide + $". To publish the values, add it to {MigrationProperties.Unmasked.Name} of connector {config.Name}")
+            hide + $". To publish the values, add it to {MigrationProperties.Unmasked.Name} of connector {config.Name}"
+            + (_isOfPipeline ? ". That applies to all of its readers, so first hide the column in the others" : ""))
         { Code = "hidden_column", Table = table.FullName };
     }
 
