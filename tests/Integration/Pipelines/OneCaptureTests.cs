@@ -240,7 +240,7 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
         var file = $"topics:\n  {_name}.migrations:\n";
         await File.WriteAllTextAsync(_file, file, TestContext.Current.CancellationToken);
 
-        Assert.Contains("No changes", await _server.RunAsync(0, "apply", _file));
+        Assert.Contains($"change topic {_name}.migrations", await _server.RunAsync(0, "plan", _file));
     }
 
     [Fact]
