@@ -64,7 +64,7 @@ public sealed class ComparisonTests(PipelineServers servers) : IClassFixture<Pip
         await pipeline.CommandAsync(1, "verify");
         Assert.Equal(["target_has_extra_rows:public.a"], Wrong(await StatusAsync(pipeline)));
         await RunRemedyAsync(pipeline, "target_has_extra_rows:public.a");
-        Assert.Contains("SHOWN", await pipeline.CommandAsync(0, "status"), StringComparison.OrdinalIgnoreCase);
+        Assert.Contains("LAST EQUAL", await pipeline.CommandAsync(0, "status"), StringComparison.Ordinal);
         await pipeline.UntilEqualAsync();
         await pipeline.UntilAsync(status => Task.FromResult(
             JsonNode.Parse(status)!["tables"]!.AsArray().All(it => it!["equal_at"] is not null)), () => "equal_at");
