@@ -67,7 +67,7 @@ public sealed class CompatibilityTests : IDisposable
         using var deadline = ChildProcess.Deadline();
         Assert.Equal(2, await process.Exit(deadline.Token));
         Assert.Contains(place, process.Errors);
-        Assert.Matches(@"current.*0\.3", process.Errors);
+        Assert.Matches(@"0\.3, 0\.5, 0\.6, 0\.7.*current", process.Errors);
     }
 
     private static async Task<string> ReleaseAtAsync(string http)

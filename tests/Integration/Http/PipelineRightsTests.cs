@@ -72,26 +72,26 @@ public sealed class PipelineRightsTests(SecuredServer fixture, Servers servers)
     public async Task TheManualsRightsSufficeForReadersOfOneCapture()
     {
         var server = await fixture.StartedAsync();
-        await GrantAsync(server, "joint");
-        var source = await DatabaseAsync("joint", "CREATE TABLE joint_t (id int PRIMARY KEY)");
+        await GrantAsync(server, "trio");
+        var source = await DatabaseAsync("trio", "CREATE TABLE trio_t (id int PRIMARY KEY)");
         string[] newest = ["--compatibility", "0.7"];
 
         await RunAsync(server, "team", 0, ["stream", source, .. newest]);
-        await RunAsync(server, "team", 0, ["replicate", source, await DatabaseAsync("joint_to"), .. newest]);
+        await RunAsync(server, "team", 0, ["replicate", source, await DatabaseAsync("trio_to"), .. newest]);
         using var client = server.Client("team");
-        await servers.Postgres.SqlAsync("joint", "INSERT INTO joint_t VALUES (7)");
+        await servers.Postgres.SqlAsync("trio", "INSERT INTO trio_t VALUES (7)");
         var (created, body) = await client.Send("POST /sql",
-            $"CREATE SOURCE joint FROM '{source}' FOR ALL TABLES WITH (compatibility = '0.7'); FLUSH");
+            $"CREATE SOURCE trio FROM '{source}' FOR ALL TABLES WITH (compatibility = '0.7'); FLUSH");
         Assert.True(created == HttpStatusCode.OK, body);
 
         Assert.Equal(1, await servers.Postgres.ScalarAsync<long>(
-            "joint", "SELECT count(*) FROM pg_replication_slots WHERE database = 'joint' AND NOT temporary"));
-        Assert.Contains("1 rows of the source, 0 differ", await RunAsync(server, "team", 0, "verify", "joint_events"));
-        await RunAsync(server, "team", 0, "verify", "joint");
+            "trio", "SELECT count(*) FROM pg_replication_slots WHERE database = 'trio' AND NOT temporary"));
+        Assert.Contains("1 rows of the source, 0 differ", await RunAsync(server, "team", 0, "verify", "trio_events"));
+        await RunAsync(server, "team", 0, "verify", "trio");
         using var stranger = server.Client("reader");
-        Assert.NotEqual(HttpStatusCode.OK, (await stranger.Send("POST /sql", "SELECT * FROM joint_t")).Status);
-        await client.Send("POST /sql", "DROP SOURCE joint CASCADE");
-        foreach (var name in new[] { "joint", "joint_events" })
+        Assert.NotEqual(HttpStatusCode.OK, (await stranger.Send("POST /sql", "SELECT * FROM trio_t")).Status);
+        await client.Send("POST /sql", "DROP SOURCE trio CASCADE");
+        foreach (var name in new[] { "trio", "trio_events" })
             await RunAsync(server, "team", 0, "pipeline", "delete", name);
     }
 

@@ -151,7 +151,7 @@ public sealed partial class DatabaseSourceTests(Servers servers) : IAsyncLifetim
         await servers.Postgres.SqlAsync($"{_name}_copy", "DROP TABLE IF EXISTS orders, customers");
         await CreatePipelineAsync();
         await _sql.RunAsync("DROP SOURCE shop");
-        Assert.Contains($"because pipeline {_name} reads", _sql.Notices, Ordinal);
+        Assert.Contains($"because pipeline {_name} uses it", _sql.Notices, Ordinal);
         Assert.Equal([$"millrace_{_name}", $"millrace_{_name}"], await LeftInTheDatabaseAsync());
         await _sql.RunAsync($"""
             CREATE TABLE mine (id int PRIMARY KEY) WITH (topic = '{_name}.public.orders', format = 'debezium-json')
@@ -187,7 +187,7 @@ public sealed partial class DatabaseSourceTests(Servers servers) : IAsyncLifetim
             () => _server.Errors);
 
         await _sql.RunAsync($"DROP SOURCE {_name}");
-        Assert.Contains("because connector plain reads", _sql.Notices, Ordinal);
+        Assert.Contains("because connector plain uses it", _sql.Notices, Ordinal);
         Assert.Equal(2, (await LeftInTheDatabaseAsync()).Count);
         await http.Send($"DELETE /connectors/{_name}-source?purge=true");
     }
