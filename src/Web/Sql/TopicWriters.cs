@@ -15,7 +15,7 @@ internal sealed class TopicWriters(IConnectors connectors)
     {
         var sources = connectors.States
             .Where(it => it.Type == ConnectorType.Source || OwnTopics.AreOf(connectors.Properties(it.Name))).ToList();
-        if (sources.Find(report => report.ActiveTopics.Contains(topic)) is { } writer)
+        if (sources.Find(report => TopicsOf(report).Contains(topic)) is { } writer)
             return Describe(writer) with { ListsTopic = true };
         var candidates = sources.Select(Describe).Where(HasPrefix).OrderByDescending(source => source.IsRunning);
         return candidates.DistinctBy(source => source.Modes).ToList() is [var only] ? only : null;
@@ -25,6 +25,10 @@ internal sealed class TopicWriters(IConnectors connectors)
 
     public TopicSource? ConnectorOf(string name) =>
         connectors.States.Where(report => report.Name == name).Select(Describe).FirstOrDefault();
+
+    /// <summary>A stream's connector lists a new topic only a moment after its run does.</summary>
+    private static IEnumerable<string?> TopicsOf(ConnectorReport writer) => writer.Type == ConnectorType.Source
+        ? writer.ActiveTopics : RunReport.Of(writer).Tables.Select(table => table.Topic);
 
     private TopicSource Describe(ConnectorReport report)
     {
