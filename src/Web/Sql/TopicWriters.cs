@@ -15,7 +15,7 @@ internal sealed class TopicWriters(IConnectors connectors)
     {
         var sources = connectors.States
             .Where(it => it.Type == ConnectorType.Source || OwnTopics.AreOf(connectors.Properties(it.Name))).ToList();
-        if (sources.Find(report => TopicsOf(report).Contains(topic)) is { } writer)
+        if (sources.Find(report => Writes(report, topic)) is { } writer)
             return Describe(writer) with { ListsTopic = true };
         var candidates = sources.Select(Describe).Where(HasPrefix).OrderByDescending(source => source.IsRunning);
         return candidates.DistinctBy(source => source.Modes).ToList() is [var only] ? only : null;
@@ -26,9 +26,10 @@ internal sealed class TopicWriters(IConnectors connectors)
     public TopicSource? ConnectorOf(string name) =>
         connectors.States.Where(report => report.Name == name).Select(Describe).FirstOrDefault();
 
-    /// <summary>A stream's connector lists a new topic only a moment after its run does.</summary>
-    private static IEnumerable<string?> TopicsOf(ConnectorReport writer) => writer.Type == ConnectorType.Source
-        ? writer.ActiveTopics : RunReport.Of(writer).Tables.Select(table => table.Topic);
+    /// <summary>A stream's reports lack its topics for a moment after a start or a pause, so its name decides.
+    /// </summary>
+    private static bool Writes(ConnectorReport writer, string topic) => writer.Type == ConnectorType.Source
+        ? writer.ActiveTopics.Contains(topic) : topic.StartsWith($"{writer.Name}.", StringComparison.Ordinal);
 
     private TopicSource Describe(ConnectorReport report)
     {
