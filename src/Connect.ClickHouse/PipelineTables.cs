@@ -36,7 +36,7 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
             return new TableLoad(session, ddl, name, swap: _ => Task.CompletedTask);
         await DropStagedAsync(name, cancellation);
         var old = await ddl.Catalog.FindAsync(name, cancellation);
-        if (old is not null && table.KeptColumns is not [])
+        if (old is not null && table.RetainedColumns is not [])
             return new InPlaceLoad(session, ddl, await AlterInPlaceAsync(old, table, cancellation), order.Version);
         if (old is not null && !await CanCloneAsync(old, cancellation))
             throw new ConnectorException($"table {name} has replicas that a swap of tables would not reach",
@@ -169,7 +169,7 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
     }
 
     private static IEnumerable<SourceColumn> KeptOf(Table old, SinkTable table) =>
-        table.KeptColumns.SelectMany(name => new[] { name, SourceColumn.PresencePrefix + name })
+        table.RetainedColumns.SelectMany(name => new[] { name, SourceColumn.PresencePrefix + name })
             .Select(name => old.Find(name)?.Source).OfType<SourceColumn>();
 
     /// <summary>Whether the old rows have the source's values in a column once it is added or altered.</summary>

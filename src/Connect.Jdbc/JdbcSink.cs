@@ -18,11 +18,11 @@ using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.SqlServer.Driver;
-using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Explaining;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Pipelines.Targets;
 using Millrace.Pipelines.Verifying;
 

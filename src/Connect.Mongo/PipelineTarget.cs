@@ -42,9 +42,7 @@ internal sealed class PipelineTarget(
 
     public JournalPosition? Durable { get; private set; }
 
-    public bool OverwritesKeptTables => true;
-
-    public bool CarriesRenames => true;
+    public TargetAbilities Abilities { get; } = new() { OverwritesKeptTables = true, CarriesRenames = true };
 
     private MigrationRules Rules => field ??= new(context, _owners, MongoTargetScheme.Declared, CountAsync);
 

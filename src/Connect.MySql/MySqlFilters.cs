@@ -1,5 +1,5 @@
 using System.Text;
-using Millrace.Pipelines.Filters;
+using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.MySql;

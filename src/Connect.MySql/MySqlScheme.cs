@@ -11,8 +11,8 @@ using Millrace.Connect.MySql.Servers;
 using Millrace.Connect.MySql.Sessions.Io;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Explaining;
-using Millrace.Pipelines.Filters;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 

@@ -1,4 +1,4 @@
-using Millrace.Pipelines.Filters;
+using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Postgres;

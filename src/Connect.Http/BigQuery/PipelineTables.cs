@@ -164,7 +164,7 @@ internal sealed class PipelineTables(
         }
         var script = offsets.RequireOwner(new Script(), context.Partitions);
         var old = new Column(present?["schema"]);
-        var kept = table.KeptColumns.Select(settings.ColumnOf).Where(column => old.IndexOf(column) >= 0).ToList();
+        var kept = table.RetainedColumns.Select(settings.ColumnOf).Where(column => old.IndexOf(column) >= 0).ToList();
         if (kept is not [])
             script.CopyColumns(staged, new Column(loaded["schema"]), settings.KeyColumn, kept, name);
         if (present is not null && TableLayout.Extends(loaded, present))

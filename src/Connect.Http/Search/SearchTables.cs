@@ -31,11 +31,11 @@ internal sealed class SearchTables(SearchSettings settings, SearchClient client,
         var present = _isManaged ? await IndexDefinition.ReadAsync(client, name, cancellation) : [];
         await RemoveSuccessorsAsync(name, order.Version, cancellation);
         var replaced = present is [var only] && IsOwn(name, only) && !(order.IsFirst && only.Columns is null)
-            && !settings.Merges && table.KeptColumns is [] && order.ContinuesFrom is null ? only : null;
+            && !settings.Merges && table.RetainedColumns is [] && order.ContinuesFrom is null ? only : null;
         var index = replaced is null ? name : $"{name}{Infix}{order.Version}";
         var model = present is [] ? await FormerAsync(order, cancellation) : replaced;
         var uuid = await CreateAsync(index, model?.SuccessorFor(table) ?? [], table, cancellation);
-        await MapAsync(index, table, table.KeptColumns is [] ? null : present.FirstOrDefault()?.Columns, cancellation);
+        await MapAsync(index, table, table.RetainedColumns is [] ? null : present.FirstOrDefault()?.Columns, cancellation);
 
         // Dead letters are written by one thread.
         var writers = Enumerable.Range(0, context.Config.ToleratesErrors ? 1 : IndexLoad.MaxRequests)
@@ -128,7 +128,7 @@ internal sealed class SearchTables(SearchSettings settings, SearchClient client,
     private static bool IsExtension(SinkTable table, JsonObject mapped)
     {
         var columns = IndexDefinition.ColumnsOf(table);
-        var followed = mapped.ExceptBy(table.KeptColumns.Concat(table.Obsolete), column => column.Key);
+        var followed = mapped.ExceptBy(table.RetainedColumns.Concat(table.Obsolete), column => column.Key);
         return followed.All(column => JsonNode.DeepEquals(column.Value, columns[column.Key]))
             && IndexDefinition.VectorsOf(table).Keys.All(mapped.ContainsKey);
     }

@@ -123,7 +123,7 @@ internal sealed class MergedTables(SnowflakeSettings settings, SnowflakeApi api,
             return;
         }
         await FitAsync(table, present, staged.Table, cancellation);
-        if (table.KeptColumns is [] || staged.Count == 0)
+        if (table.RetainedColumns is [] || staged.Count == 0)
         {
             await api.RunAsync(staged.Overwrite(stage.Owned), cancellation);
             return;
@@ -138,7 +138,7 @@ internal sealed class MergedTables(SnowflakeSettings settings, SnowflakeApi api,
         SinkTable table, MergedTable present, MergedTable wanted, CancellationToken cancellation)
     {
         // Kept values are found by their key, so its columns stay as they are.
-        var key = table.KeptColumns is [] ? [] : table.Key.Select(settings.ColumnOf).ToList();
+        var key = table.RetainedColumns is [] ? [] : table.Key.Select(settings.ColumnOf).ToList();
         var added = wanted.Columns.FindAll(column => present.Columns.Find(it => it.Name == column.Name) is not { } old
             || !(old.HasTypeOf(column) || key.Contains(old.Name)));
         var retyped = present.Columns.IntersectBy(added.Select(it => it.Name), it => it.Name)

@@ -30,7 +30,7 @@ internal sealed class WebhookTarget(ISink sink, TargetContext context) : ITarget
     /// <summary>The delete that begins a change of a key, until the next change shows whether it is sent.</summary>
     private TableEvent? _departure;
 
-    public bool KeepsHistory => true;
+    public TargetAbilities Abilities { get; } = new() { KeepsHistory = true };
 
     public bool MayBeOwn => true;
 

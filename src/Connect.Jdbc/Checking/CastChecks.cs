@@ -3,7 +3,7 @@ using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Target;
 using Millrace.Connect.Jdbc.Values;
-using Millrace.Pipelines.Casts;
+using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Schemas.Tables;
 using MySqlConnector;
 

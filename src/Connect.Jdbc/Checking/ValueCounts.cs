@@ -7,7 +7,7 @@ using Millrace.Connect.Jdbc.Copies;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
-using Millrace.Pipelines.Casts;
+using Millrace.Pipelines.Rules.Casts.Syntax;
 
 namespace Millrace.Connect.Jdbc.Checking;
 

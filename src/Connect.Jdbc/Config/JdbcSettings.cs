@@ -3,9 +3,9 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.ObjectStores;
 using Millrace.Pipelines;
-using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Released;
+using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Types;
 

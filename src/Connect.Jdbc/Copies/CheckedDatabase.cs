@@ -15,6 +15,6 @@ internal sealed record CheckedDatabase(
         return new(database.Dialect, (sql, cancellation) => database.QueryAsync(settings + sql, cancellation));
     }
 
-    public static CheckedDatabase Of(ICopyView view, SqlDialect dialect) =>
+    public static CheckedDatabase Of(ISourceSnapshot view, SqlDialect dialect) =>
         new(dialect, (sql, cancellation) => view.QueryAsync(ChecksumSql.Of(dialect).Settings, sql, cancellation));
 }

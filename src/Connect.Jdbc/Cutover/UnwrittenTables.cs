@@ -7,7 +7,7 @@ using Millrace.Pipelines.Cutover;
 
 namespace Millrace.Connect.Jdbc.Cutover;
 
-/// <summary>Names the target's tables that get no rows. One of the <see cref="Twins"/> needs consent.</summary>
+/// <summary>Names the target's tables that get no rows. One of the <see cref="CaseConflicts"/> needs consent.</summary>
 internal sealed class UnwrittenTables(Database database, CutoverContext context) : ICutoverStep
 {
     private const string Fix = "If the application reads it, delete the pipeline, drop what it has created, and "
@@ -16,7 +16,7 @@ internal sealed class UnwrittenTables(Database database, CutoverContext context)
     public async Task<IReadOnlyList<Difference>> DifferencesAsync(CancellationToken cancellation)
     {
         var (tables, dialect) = (await WantedAsync(cancellation), database.Dialect);
-        var twins = await Twins.ReadAsync(database, tables.Select(table => table.Name), cancellation);
+        var twins = await CaseConflicts.ReadAsync(database, tables.Select(table => table.Name), cancellation);
         return
         [
             .. tables.SelectMany(twins.TablesLike, (table, twin) => new Difference(
@@ -29,7 +29,7 @@ internal sealed class UnwrittenTables(Database database, CutoverContext context)
     public async Task CompleteAsync(CancellationToken cancellation)
     {
         var names = (await WantedAsync(cancellation)).Select(table => table.Name);
-        var others = (await Twins.ReadAsync(database, names, cancellation)).Others
+        var others = (await CaseConflicts.ReadAsync(database, names, cancellation)).Others
             .Where(name => !ObjectReader.IsOwn(name.Name) && !ObjectReader.IsOwn(name.Schema));
         if (NameList.Of(others.Select(name => $"{name}").Order(StringComparer.Ordinal)) is { Length: > 0 } list)
             context.Report($"note: these tables of the target got no rows from the pipeline: {list}");

@@ -80,7 +80,7 @@ internal abstract class MigrationPlan(Migration migration, TableName name, Table
     public IReadOnlyList<PartDefinition> Indexes { get; init; } = [];
 
     /// <summary>The names of the dropped columns that stay.</summary>
-    public IReadOnlyList<string> KeptColumns { get; init; } = [];
+    public IReadOnlyList<string> RetainedColumns { get; init; } = [];
 
     protected Migration Migration => migration;
 
@@ -94,7 +94,7 @@ internal abstract class MigrationPlan(Migration migration, TableName name, Table
 
     /// <summary>The columns to drop. The user may have dropped one already, or renamed it to keep its values.</summary>
     protected List<ColumnDefinition> Dropped =>
-        [.. migration.Dropped.Where(column => Has(column.Name) && !KeptColumns.Contains(column.Name))];
+        [.. migration.Dropped.Where(column => Has(column.Name) && !RetainedColumns.Contains(column.Name))];
 
     protected string KeyColumns => string.Join(", ", migration.Table.Key.Select(dialect.Quote));
 

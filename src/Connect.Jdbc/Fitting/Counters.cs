@@ -13,7 +13,7 @@ namespace Millrace.Connect.Jdbc.Fitting;
 
 /// <summary>Moves a target's sequences and AUTO_INCREMENT counters to those of the source. None moves backwards.
 /// </summary>
-internal sealed class Counters(Database database, ICopyView view)
+internal sealed class Counters(Database database, ISourceSnapshot view)
 {
     private const string Sequences = """
         SELECT seqrelid::regclass, nspname || '.' || relname, attname, sign(seqincrement::numeric),

@@ -254,13 +254,13 @@ internal sealed class TargetSchema(
     {
         var copied = wanted.All.FindAll(table => _copied.Contains(table.FullName));
         foreach (var table in copied)
-            _editor.RequireNone(table.FullName, Twins.Collisions(database, table));
+            _editor.RequireNone(table.FullName, CaseConflicts.Collisions(database, table));
         if (copied.FindAll(table => !known.ContainsKey(table.Name)) is not [_, ..] added)
             return;
         var schema = await _catalog.DefaultSchemaAsync(cancellation);
         var names = order.View.Tables.Select(it => nameOf(it.Names))
             .Select(name => name with { Schema = name.Schema ?? schema });
-        var twins = await Twins.ReadAsync(database, names, cancellation);
+        var twins = await CaseConflicts.ReadAsync(database, names, cancellation);
         foreach (var table in added)
             _editor.RequireNone(table.FullName, twins.Check(table));
     }

@@ -2,7 +2,7 @@ using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.SqlServer;
-using Millrace.Pipelines.Casts;
+using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;

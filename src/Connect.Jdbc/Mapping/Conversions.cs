@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
-using Millrace.Pipelines.Casts;
+using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 

@@ -53,7 +53,7 @@ internal class Migrator(Database database, Action<Notice> log, Action<Finding>? 
             return;
         var run = new Run(record, migration, former, name, pipeline?.TranslatedBy(migration) ?? [])
         {
-            KeptColumns = pipeline?.Kept.ColumnsOf(migration) ?? [],
+            RetainedColumns = pipeline?.Kept.ColumnsOf(migration) ?? [],
         };
         if (pipeline is not null)
             await pipeline.Kept.NoteRowsAsync(migration, cancellation);
@@ -101,7 +101,7 @@ internal class Migrator(Database database, Action<Notice> log, Action<Finding>? 
             run = run with { Indexes = indexes ?? throw LeftToCopy(run, "its indexes must be compared") };
         }
         await AlterAsync(run, existing, cancellation);
-        pipeline?.Kept.ReportColumns(migration.Table.FullName, run.KeptColumns);
+        pipeline?.Kept.ReportColumns(migration.Table.FullName, run.RetainedColumns);
     }
 
     /// <summary>After the steps: restores the user's indexes of replaced columns, and reports all else.</summary>
@@ -112,7 +112,7 @@ internal class Migrator(Database database, Action<Notice> log, Action<Finding>? 
         if (migration.After is null || run.Former != run.Name)
             found?.Invoke(work.Moved(before.FullName, migration.After?.FullName));
         var lost = new List<string>();
-        foreach (var part in work.PartsOn(migration.Dropped.Select(it => it.Name).Except(run.KeptColumns)))
+        foreach (var part in work.PartsOn(migration.Dropped.Select(it => it.Name).Except(run.RetainedColumns)))
         {
             // A constraint could refuse the rows that are still to come.
             var mayFit = database.HasTransactionalDdl && part.Role == PartRole.Index && run.Former == run.Name;
@@ -190,7 +190,7 @@ internal class Migrator(Database database, Action<Notice> log, Action<Finding>? 
         if (run.Record.ValueSchema?.Fields?.FirstOrDefault(it => it.Name == "after")?.Schema
             is not { Type: "struct", IsInferred: false } row)
             throw Stopped(run, "its event has no schema", "make the change in the target yourself");
-        var plan = new RowPlan(run.Migration, run.Name, existing, database, row) { KeptColumns = run.KeptColumns };
+        var plan = new RowPlan(run.Migration, run.Name, existing, database, row) { RetainedColumns = run.RetainedColumns };
         await InTransactionAsync(run, await StepsAsync(run, plan, existing, cancellation), cancellation);
     }
 
@@ -275,7 +275,7 @@ internal class Migrator(Database database, Action<Notice> log, Action<Finding>? 
     protected sealed record Run(
         SinkRecord Record, Migration Migration, TableName Former, TableName Name, List<TranslatedColumn> Translated)
     {
-        public required List<string> KeptColumns { get; init; }
+        public required List<string> RetainedColumns { get; init; }
 
         public UsersWork? Work { get; init; }
 

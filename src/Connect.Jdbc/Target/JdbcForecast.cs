@@ -50,7 +50,7 @@ internal sealed class JdbcForecast(Database database, TargetContext context)
             || migration.Statement?.Contains("REFERENCES", StringComparison.OrdinalIgnoreCase) == true)
             _foreignColumns = null;
         var policy = context.Deletions with { AllowsDrops = settings.AppliesDrops };
-        var step = CheapestStep.For(migration.Changes, Abilities.OfSameProduct, policy);
+        var step = CheapestStep.For(migration.Changes, FollowedAlterations.OfSameProduct, policy);
         if (step == TargetStep.Stop)
             return Cost.Stop("it drops data, which needs --allow-drops or your own statement in the target");
         if (policy.Policies.Column == Verdict.Keep && migration.After is not null

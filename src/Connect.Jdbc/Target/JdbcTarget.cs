@@ -21,18 +21,7 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
 
     public JournalPosition? Durable => target.Durable;
 
-    public bool RefusesPartialRows => true;
-
-    public bool ComparesRows => true;
-
-    public bool RollsBack => true;
-
-    public bool WritesAhead => target.Database.WritesAhead && !target.HasSeveralSessions;
-
-    public bool CopiesAtomically => target.Database is { CopiesAtomically: true, Settings.FollowsMigrations: true };
-
-    /// <summary>A copy finds the tables that cascades link by the names that they have before it.</summary>
-    public bool CarriesRenames => CopiesAtomically && !target.Database.Settings.AppliesCascades;
+    public TargetAbilities Abilities { get; } = AbilitiesOf(target.Database, target.HasSeveralSessions);
 
     /// <param name="create">Returns a session that is not open yet.</param>
     public static async Task<ITarget?> OpenAsync(
@@ -133,6 +122,22 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
         await _writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _objects.Dispose();
         await sessions.CloseAsync(sessions.All);
+    }
+
+    private static TargetAbilities AbilitiesOf(Database database, bool hasSeveralSessions)
+    {
+        var copiesAtomically = database is { CopiesAtomically: true, Settings.FollowsMigrations: true };
+        return new TargetAbilities
+        {
+            RefusesPartialRows = true,
+            ComparesRows = true,
+            RollsBack = true,
+            WritesAhead = database.WritesAhead && !hasSeveralSessions,
+            CopiesAtomically = copiesAtomically,
+
+            // A copy finds the tables that cascades link by the names that they have before it.
+            CarriesRenames = copiesAtomically && !database.Settings.AppliesCascades,
+        };
     }
 
     private Task WriteInSessionAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation) =>

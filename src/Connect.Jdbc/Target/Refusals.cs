@@ -8,7 +8,7 @@ using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
-using Millrace.Pipelines.Rules;
+using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Types;
@@ -30,7 +30,7 @@ internal sealed class Refusals(Database database, bool isCopying)
     {
         var (failure, drift) = (database.FailureOf(refusal), refusal.InnerException as TargetDriftException);
         if (refusal.InnerException is MissingRowException missing)
-            return RuledTarget.CopyOf(table.FullName, missing.Message);
+            return TableRefusedException.CopyOf(table.FullName, missing.Message);
         if (record.Key.IsNull && record.Kind != ChangeKind.Truncate && !database.Settings.TakesKeyless)
             return new(table.FullName, $"table {table.FullName} has no key, so its changes cannot be applied", refusal)
             { Remedy = ThenCopy("give it a primary key that is not deferrable in the source", table) };

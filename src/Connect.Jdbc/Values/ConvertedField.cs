@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Unicode;
 using Millrace.Connect.Sinks;
-using Millrace.Pipelines.Casts;
+using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;

@@ -79,7 +79,7 @@ internal sealed class PostgresCopySource(SourceKind kind, ConnectorConfig config
         return Rewinds.FindDoubt((LsnPosition)position, opening.Server);
     }
 
-    protected override async Task<ICopyView> OpenAsync(
+    protected override async Task<ISourceSnapshot> OpenAsync(
         int readers, CaptureOffset? captured, CancellationToken cancellation)
     {
         var filter = new TableFilter(Config);

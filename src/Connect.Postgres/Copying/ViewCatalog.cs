@@ -66,7 +66,7 @@ internal sealed class ViewCatalog(SnapshotContext context, string id, HeldSnapsh
         Tables = await InSnapshotAsync(() => ListAsync(cancellation), cancellation);
     }
 
-    /// <inheritdoc cref="ICopyView.AgreesAsync"/>
+    /// <inheritdoc cref="ISourceSnapshot.AgreesAsync"/>
     public async Task<bool> AgreesAsync(
         string? state, IReadOnlyCollection<string>? tables, CancellationToken cancellation)
     {

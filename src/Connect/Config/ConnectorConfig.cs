@@ -22,7 +22,7 @@ public sealed class ConnectorConfig : SettingValues
     public IReadOnlyDictionary<string, string> Given { get; private set; }
 
     /// <summary>Null unless it is a capture's, as a reader with its own tables and masks sees it.</summary>
-    internal OwnLists? OwnLists { get; private set; }
+    internal ReaderSelection? ReaderSelection { get; private set; }
 
     /// <summary>The warning that names the properties without effect; empty if there are none.</summary>
     public IReadOnlyList<string> Ignored { get; internal init; } = [];
@@ -199,13 +199,13 @@ public sealed class ConnectorConfig : SettingValues
     }
 
     /// <summary>Returns a copy with a reader's lists. An empty value stands for a property that is absent.</summary>
-    internal ConnectorConfig For(OwnLists reader, IReadOnlyDictionary<string, string> lists)
+    internal ConnectorConfig For(ReaderSelection reader, IReadOnlyDictionary<string, string> lists)
     {
         var values = lists.Where(it => it.Value.Length > 0 || _values.ContainsKey(it.Key));
         var copy = With(values.UnionBy(_values, it => it.Key).ToDictionary());
         copy.Given = Given.Where(it => !lists.ContainsKey(it.Key))
             .Concat(lists.Where(it => it.Value.Length > 0)).ToDictionary();
-        copy.OwnLists = reader;
+        copy.ReaderSelection = reader;
         return copy;
     }
 

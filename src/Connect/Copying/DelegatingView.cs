@@ -4,7 +4,7 @@ using Millrace.Connect.Journal;
 namespace Millrace.Connect.Copying;
 
 /// <summary>A view that changes how another's rows are read. It does not own the other.</summary>
-internal abstract class DelegatingView(ICopyView inner) : IRawCopyView
+internal abstract class DelegatingView(ISourceSnapshot inner) : IRawCopyView
 {
     public LogPosition Position => inner.Position;
 

@@ -9,7 +9,7 @@ internal readonly record struct RowBlock(TableSchema Schema, Memory<byte> Bytes,
 
 /// <summary>A view that separates the reading of rows from their decoding, so that one read can serve two copies.
 /// </summary>
-internal interface IBlockView : ICopyView
+internal interface IBlockView : ISourceSnapshot
 {
     /// <summary>False if the view has fewer sessions than were requested, so that one read may wait for another.
     /// </summary>
@@ -19,7 +19,7 @@ internal interface IBlockView : ICopyView
     /// <param name="condition">Null for all rows.</param>
     IAsyncEnumerable<RowBlock> ReadBlocksAsync(ViewTable table, string? condition, CancellationToken cancellation);
 
-    /// <summary>Turns blocks into what <see cref="ICopyView.ReadAsync"/> returns.</summary>
+    /// <summary>Turns blocks into what <see cref="ISourceSnapshot.ReadAsync"/> returns.</summary>
     IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ToEventsAsync(
         ViewTable table, IAsyncEnumerable<RowBlock> blocks, CancellationToken cancellation);
 

@@ -29,10 +29,10 @@ internal interface ICopySource
     /// lists and describes the tables that the capture's properties choose, and has no exact position.</param>
     /// <param name="captured">The journal's last <see cref="JournalPosition.Source"/>, which has the tables that
     /// signals have added; null if there is none.</param>
-    Task<ICopyView> OpenViewAsync(int readers, string? captured, CancellationToken cancellation);
+    Task<ISourceSnapshot> OpenViewAsync(int readers, string? captured, CancellationToken cancellation);
 
     /// <summary>Opens a view without the tables that signals have added.</summary>
-    Task<ICopyView> OpenViewAsync(int readers, CancellationToken cancellation) =>
+    Task<ISourceSnapshot> OpenViewAsync(int readers, CancellationToken cancellation) =>
         OpenViewAsync(readers, null, cancellation);
 
     /// <summary>Describes the tables that the capture's properties choose, without waiting for any transaction.
@@ -54,7 +54,7 @@ internal interface ICopySource
 /// The captured tables at one position of the log, with the capture's masks and without its excluded columns.
 /// Thread-safe. A read throws an <see cref="IOException"/> if DDL has made the view unusable for its table.
 /// </summary>
-internal interface ICopyView : IAsyncDisposable
+internal interface ISourceSnapshot : IAsyncDisposable
 {
     /// <summary>The view has each transaction whose end this covers, unless <see cref="LogPosition.Sees"/> denies
     /// it. The journal reaches it without a write.</summary>

@@ -2,7 +2,7 @@ namespace Millrace.Connect.Copying;
 
 /// <summary>A view that also has its rows in PostgreSQL's COPY text format, for a target that loads them as they are.
 /// </summary>
-internal interface IRawCopyView : ICopyView
+internal interface IRawCopyView : ISourceSnapshot
 {
     /// <summary>Begins a read-only transaction with the view's rows in another session, which ends with the view.
     /// </summary>

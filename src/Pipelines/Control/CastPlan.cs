@@ -3,9 +3,9 @@ using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
-using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Rules;
+using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Control;

@@ -5,7 +5,7 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Modes;
+using Millrace.Pipelines.Rules.Modes;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 

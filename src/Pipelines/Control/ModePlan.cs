@@ -4,8 +4,8 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Modes;
-using Millrace.Pipelines.Pseudonyms;
+using Millrace.Pipelines.Rules.Modes;
+using Millrace.Pipelines.Rules.Pseudonyms;
 
 namespace Millrace.Pipelines.Control;
 

@@ -27,7 +27,7 @@ internal sealed partial class PipelineChange(
     private PipelineDefinition _wanted = stored.Definition;
 
     /// <summary>The reader's lists after the change; null if they are the capture's, or do not change.</summary>
-    private OwnLists? _ownLists;
+    private ReaderSelection? _ownLists;
     private bool _hasOtherSource, _hasOtherTarget, _hasOtherTables, _addsTables, _leavesSiblings;
 
     /// <summary>Whether the request is one for a pipeline, which turns out to exist. That is no consent to replace a
@@ -166,7 +166,7 @@ internal sealed partial class PipelineChange(
             return true;
         var config = capture.Resolve();
         _found.AddRange(SharedColumns.Check(_source, before, config, stored));
-        _ownLists = config.For(stored.Name, connectors.Plugins).OwnLists;
+        _ownLists = config.For(stored.Name, connectors.Plugins).ReaderSelection;
         return true;
     }
 

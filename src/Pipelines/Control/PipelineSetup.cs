@@ -8,10 +8,10 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Captures;
-using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Released;
+using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 
@@ -203,7 +203,7 @@ internal sealed partial class PipelineSetup(
     {
         var stored = Core.TargetState.Parse(checkpoint.State);
         var ofCapture = stored.SourceState is { } state ? CaptureState.ListsIn(Core.StoredJson.Unpack(state)) : null;
-        if ((stored.OwnLists ?? ofCapture) is not { } lists)
+        if ((stored.ReaderSelection ?? ofCapture) is not { } lists)
             return null;
         var kept = PipelineDefinition.Of(sink: new Dictionary<string, string>(), lists).With(request);
         return !kept.KeptBeside(request).Any() ? null : request with

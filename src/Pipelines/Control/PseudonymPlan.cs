@@ -4,8 +4,8 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
-using Millrace.Pipelines.Pseudonyms;
 using Millrace.Pipelines.Rules;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Control;

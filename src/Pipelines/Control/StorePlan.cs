@@ -3,12 +3,14 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
-using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Modes;
-using Millrace.Pipelines.Pseudonyms;
 using Millrace.Pipelines.Rules;
-using Millrace.Pipelines.Stores;
+using Millrace.Pipelines.Rules.Cascades;
+using Millrace.Pipelines.Rules.Casts;
+using Millrace.Pipelines.Rules.Casts.Syntax;
+using Millrace.Pipelines.Rules.Keyless;
+using Millrace.Pipelines.Rules.Modes;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Control;
@@ -109,9 +111,9 @@ internal sealed class StorePlan(
                 "name a copied column of integers, booleans, texts or dates. A year, month or day needs a date");
     }
 
-    private static KeptColumns? ColumnsOf(DescribedTable source, CastRules casts) =>
+    private static RetainedColumns? ColumnsOf(DescribedTable source, CastRules casts) =>
         TableCasts.Of(casts, source.Creation?.After).Describe(source) is { Creation.After: { } table, Row: { } row }
-            ? KeptColumns.Of(table, row) : null;
+            ? RetainedColumns.Of(table, row) : null;
 
     private static bool Fits(LayoutTerm term, DescribedTable table)
     {

@@ -5,9 +5,9 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Pseudonyms;
+using Millrace.Pipelines.Rules.Casts;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Sinks;
-using Millrace.Pipelines.Stores;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Control;

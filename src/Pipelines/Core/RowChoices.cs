@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using Millrace.Connect;
-using Millrace.Pipelines.Casts;
+using Millrace.Pipelines.Rules.Casts.Syntax;
 
 namespace Millrace.Pipelines.Core;
 

@@ -65,7 +65,7 @@ internal sealed record TargetState
     public TableLists? Lists { get; init; }
 
     /// <summary>The properties of the reader's own tables and masks; null while it has those of its capture.</summary>
-    public IReadOnlyDictionary<string, string>? OwnLists { get; init; }
+    public IReadOnlyDictionary<string, string>? ReaderSelection { get; init; }
 
     [JsonIgnore]
     public IEnumerable<string> Due => Tables.Where(table => table.Value.IsDue).Select(table => table.Key);

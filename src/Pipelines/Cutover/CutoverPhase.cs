@@ -9,7 +9,7 @@ internal sealed class CutoverPhase : IAsyncDisposable
     private const int MaxViews = 10;
     private static readonly TimeSpan ViewInterval = TimeSpan.FromMilliseconds(500);
 
-    private ICopyView? _view;
+    private ISourceSnapshot? _view;
     private ICutoverSession? _session;
     private IReadOnlyList<Difference>? _leftAtTurn;
 

@@ -31,7 +31,7 @@ internal interface ICutoverSession : IAsyncDisposable
 /// <param name="Target">What its Altered and Found receive goes into the cutover's report.</param>
 /// <param name="View">The source at the beginning of the phase, with one reader.</param>
 /// <param name="Tables">All tables of the view.</param>
-internal sealed record CutoverContext(TargetContext Target, ICopyView View, IReadOnlyList<DescribedTable> Tables)
+internal sealed record CutoverContext(TargetContext Target, ISourceSnapshot View, IReadOnlyList<DescribedTable> Tables)
 {
     public Compatibility Defaults => Target.Config.Compatibility;
 

@@ -5,8 +5,8 @@ using System.Text.Json.Serialization;
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
-using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Definitions;

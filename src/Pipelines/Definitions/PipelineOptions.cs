@@ -1,7 +1,7 @@
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
-using Millrace.Pipelines.Casts;
+using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Definitions;

@@ -45,7 +45,7 @@ internal static class ReaderConfigs
                 $"undo that change of connector {capture.Name}");
 
         var selection = new TableSelection(lists);
-        var own = new OwnLists(reader, Selects) { HidesColumns = obstacle is null };
+        var own = new ReaderSelection(reader, Selects) { HidesColumns = obstacle is null };
         lists[SnapshotProperties.SignalDataCollection.Name] = ""; // A view would have that table, whatever the lists.
         return capture.For(own, lists);
 

@@ -3,8 +3,8 @@ using System.Text;
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Journal;
-using Millrace.Pipelines.Filters;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Rules.Filters.Syntax;
 
 namespace Millrace.Pipelines.Definitions;
 

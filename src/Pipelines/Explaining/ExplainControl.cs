@@ -5,8 +5,9 @@ using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
-using Millrace.Pipelines.Pseudonyms;
 using Millrace.Pipelines.Rules;
+using Millrace.Pipelines.Rules.Filters;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
@@ -126,7 +127,7 @@ internal sealed class ExplainControl(IConnectors connectors, IReadOnlyList<SqlTa
         await context.Kept.ReadAsync(cancellation);
         var rules = new TableRules(stored.Pair.Source, context.Config.Given);
         var pseudonyms = new PseudonymRules(stored.Definition);
-        var abilities = Abilities.OfStore(stored.Pair.Target.Limits.Alters, context.Deletions);
+        var abilities = FollowedAlterations.OfStore(stored.Pair.Target.Limits.Alters, context.Deletions);
         if (pipeline.Sink is IRestrictedStore store)
             abilities &= ~store.RuledOutBy(context.Config);
         Forecast forecast = new StoreForecast(context, abilities).Of;

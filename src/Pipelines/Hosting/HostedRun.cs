@@ -8,16 +8,16 @@ using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Modes;
 using Millrace.Pipelines.Products;
-using Millrace.Pipelines.Pseudonyms;
 using Millrace.Pipelines.Readers;
 using Millrace.Pipelines.Released;
 using Millrace.Pipelines.Rules;
+using Millrace.Pipelines.Rules.Filters;
+using Millrace.Pipelines.Rules.Modes;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Running;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Status;
-using Millrace.Pipelines.Stores;
 using Millrace.Pipelines.Targets;
 using Millrace.Pipelines.Topics;
 
@@ -226,7 +226,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         var target = store;
         if (rules.HasModes)
             target = Target = new ModeTarget(store, rules.ModeOf, sink, context);
-        if (store.KeepsHistory || context.Source?.HasDefinitions != true
+        if (store.Abilities.KeepsHistory || context.Source?.HasDefinitions != true
             || LimitsOf(context.Config) is not { TakesCasts: true } limits)
             return target;
         return new StoreSession(store, sink, database, context) { Rules = rules }.Around(target, limits);

@@ -1,7 +1,7 @@
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
-using Millrace.Pipelines.Filters;
+using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;

@@ -26,7 +26,7 @@ internal sealed class ListsWatch(IConnectors connectors, string reader, Connecto
         // In a cluster, this node may not have heard of the change, so the stored configuration decides.
         var shared = await connectors.ConfigAsync(seen.Name, cancellation);
         var present = shared.For(reader, connectors.Plugins);
-        var isCurrent = (seen.OwnLists, present.OwnLists) switch
+        var isCurrent = (seen.ReaderSelection, present.ReaderSelection) switch
         {
             (null, null) => true,
             (null, _) => HasSeenLists(present) && HasSeenLists(shared), // A running copy need not begin again.

@@ -20,18 +20,18 @@ internal sealed class Reselection(ConnectorPlugins plugins, ConnectorConfig capt
 {
     public async Task RunAsync(TargetCursor cursor, CancellationToken cancellation)
     {
-        if (capture.OwnLists is not { } own)
+        if (capture.ReaderSelection is not { } own)
         {
-            cursor.State = cursor.State with { OwnLists = null };
+            cursor.State = cursor.State with { ReaderSelection = null };
             return;
         }
 
         var lists = new Selection(capture, stored: null).Current;
-        if (cursor.State.OwnLists?.ToHashSet().SetEquals(lists) != true)
-            cursor.State = await OrderAsync(cursor, own, cancellation) with { OwnLists = lists };
+        if (cursor.State.ReaderSelection?.ToHashSet().SetEquals(lists) != true)
+            cursor.State = await OrderAsync(cursor, own, cancellation) with { ReaderSelection = lists };
     }
 
-    private async Task<TargetState> OrderAsync(TargetCursor cursor, OwnLists own, CancellationToken cancellation)
+    private async Task<TargetState> OrderAsync(TargetCursor cursor, ReaderSelection own, CancellationToken cancellation)
     {
         var state = cursor.State;
         state = state.Deselect([.. state.Tables.Keys.Where(table => !own.Selects(table))]);
@@ -43,7 +43,7 @@ internal sealed class Reselection(ConnectorPlugins plugins, ConnectorConfig capt
         }
 
         var captured = await cursor.Parts.Journal.StateAtAsync(cursor.Position, cancellation);
-        if ((state.OwnLists ?? (captured is null ? null : CaptureState.ListsIn(captured))) is not { } earlier)
+        if ((state.ReaderSelection ?? (captured is null ? null : CaptureState.ListsIn(captured))) is not { } earlier)
             return state.Order(null, "the tables and masks that the target was written with are not known");
 
         var gained = await GainedSinceAsync(earlier, cursor, cancellation);

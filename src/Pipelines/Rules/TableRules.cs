@@ -3,8 +3,8 @@ using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Filters;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Rules;

@@ -24,7 +24,7 @@ internal sealed class CopyPause(Func<bool> isPaused, TimeProvider time)
         _isWaiting = true;
         try
         {
-            if (cursor.Policy.IsOfCapture && cursor.Parts.Target.KeepsHistory)
+            if (cursor.Policy.IsOfCapture && cursor.Parts.Target.Abilities.KeepsHistory)
                 await new Follower(cursor) { EndsAt = _ => resumed.IsCompleted }.RunAsync(cancellation);
             for (; !resumed.IsCompleted; await Task.Delay(Interval, time, cancellation))
                 cursor.Progress.Await("the end of the pause");

@@ -26,7 +26,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
     private readonly RunParts _parts = cursor.Parts;
     private readonly RunProgress _progress = cursor.Progress;
     private readonly JournalSearch _search = new(cursor.Parts, cursor.Progress);
-    private ICopyView? _view;
+    private ISourceSnapshot? _view;
 
     /// <summary>The rows of an atomic round, until its transaction has committed.</summary>
     private PrefetchedView? _prefetched;
@@ -47,13 +47,13 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
     public bool IsAtomic => _prefetched is not null;
 
     /// <summary>False for a database whose DDL may commit the transaction of the switch.</summary>
-    private bool CarriesDdl => _parts.Target.CopiesAtomically || !_parts.Target.RollsBack;
+    private bool CarriesDdl => _parts.Target.Abilities.CopiesAtomically || !_parts.Target.Abilities.RollsBack;
 
     /// <summary>Batches can change the snapshot markers in a history, so that takes them only on request.</summary>
-    private bool MayDivide => !IsAtomic && (!_parts.Target.KeepsHistory || cursor.Policy.MaxSnapshotAge() is not null);
+    private bool MayDivide => !IsAtomic && (!_parts.Target.Abilities.KeepsHistory || cursor.Policy.MaxSnapshotAge() is not null);
 
     /// <summary>A target that compares checksums gains nothing from another reader's rows.</summary>
-    private bool ReadsWholeTables => !_parts.Target.ComparesRows || !cursor.State.HasCopied
+    private bool ReadsWholeTables => !_parts.Target.Abilities.ComparesRows || !cursor.State.HasCopied
         || cursor.State.Tables.Values.Any(table => table is { IsDue: true, WasComplete: false });
 
     /// <summary>Returns why a later view is needed; null if the tables are copied, or a fill has advanced.</summary>
@@ -135,7 +135,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
     }
 
     /// <summary>Also returns the journal's end before the view.</summary>
-    private async Task<(ICopyView View, JournalPosition Before)> OpenViewAsync(CancellationToken cancellation)
+    private async Task<(ISourceSnapshot View, JournalPosition Before)> OpenViewAsync(CancellationToken cancellation)
     {
         var (before, jobs) = (await _search.AwaitCaptureAsync(cancellation), cursor.Policy.Jobs);
         _progress.Await("the source to open a snapshot");
@@ -144,7 +144,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
         _view = await new SnapshotWait(cursor, ApproachAsync).OpenAsync(OpenAsync, before, cancellation);
         return (_view, _view is SharedView { Before: var ofBoth } ? ofBoth : before);
 
-        async Task<ICopyView> OpenAsync(CancellationToken token) =>
+        async Task<ISourceSnapshot> OpenAsync(CancellationToken token) =>
             openShared is not null && await openShared(token) is { } shared ? shared
             : await _parts.Source.OpenViewAsync(jobs, before.Source, token);
     }
@@ -160,7 +160,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
     /// <summary>
     /// Makes the round atomic if it has a migration whose rows fit in memory. Returns false if a later view is needed.
     /// </summary>
-    private async Task<bool> TryPrefetchAsync(ICopyView view, JournalPosition at, CancellationToken cancellation)
+    private async Task<bool> TryPrefetchAsync(ISourceSnapshot view, JournalPosition at, CancellationToken cancellation)
     {
         if (cursor.Atomic is not { } atomic || !atomic.MayTry(cursor)
             || !(atomic.IsAwaited || cursor.State.MustStandStill))
@@ -191,7 +191,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
     }
 
     private async Task<bool> AgreesAsync(
-        ICopyView view, CopyPlan plan, JournalPosition at, CancellationToken cancellation)
+        ISourceSnapshot view, CopyPlan plan, JournalPosition at, CancellationToken cancellation)
     {
         List<string>? covered = plan.AtView.CopiesAll is null ? [.. plan.Names, .. plan.Gone, .. plan.Ancestors] : null;
         return await view.AgreesAsync(await _parts.Journal.StateAtAsync(at, cancellation), covered, cancellation);
@@ -200,7 +200,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
     /// <summary>Follows the journal towards the view, as far as readers then see whole transactions.</summary>
     private Task ApproachAsync(JournalPosition at, CancellationToken cancellation)
     {
-        var takesAll = _parts.Target.KeepsHistory;
+        var takesAll = _parts.Target.Abilities.KeepsHistory;
 
         // A history begins at its first view, so an interrupted first copy misses no change or migration after that.
         if (takesAll && cursor.State is { HasCopied: false, CopiesAll: not null, Tables.Count: 0 })
@@ -213,18 +213,18 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
         }.RunAsync(cancellation);
     }
 
-    private Task<CopyPlan> PlanAsync(ICopyView view, JournalPosition at, CancellationToken cancellation) =>
+    private Task<CopyPlan> PlanAsync(ISourceSnapshot view, JournalPosition at, CancellationToken cancellation) =>
         PlanAsync(view, at, (plan, entry) => plan.After(entry), cancellation);
 
     private async Task<CopyPlan> PlanAsync(
-        ICopyView view, JournalPosition at, Func<CopyPlan, JournalEntry, CopyPlan> next, CancellationToken cancellation)
+        ISourceSnapshot view, JournalPosition at, Func<CopyPlan, JournalEntry, CopyPlan> next, CancellationToken cancellation)
     {
         var known = cursor.State.NamesOf(_ => true).Union(view.Tables.Select(table => table.Names)).ToList();
         for (var conflicts = new HashSet<string>(); ;)
         {
             var plan = new CopyPlan(cursor.State)
             {
-                CarriesRenames = _parts.Target.CarriesRenames,
+                CarriesRenames = _parts.Target.Abilities.CarriesRenames,
                 MayCarry = it => MayCarry && !conflicts.Contains(it.Table.FullName) && !_parts.Target.NeedsRows(it)
                     && (CarriesDdl || _parts.Target.PrecedenceOf(it) != Precedence.None),
             };
@@ -275,7 +275,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
     }
 
     private async Task<ITableCopy> BeginAsync(
-        ICopyView view, CopyPlan plan, JournalPosition at, CancellationToken cancellation)
+        ISourceSnapshot view, CopyPlan plan, JournalPosition at, CancellationToken cancellation)
     {
         foreach (var table in plan.Names)
             _parts.RequireCopyable(table);
@@ -292,7 +292,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
         await kept.ChooseAsync(
             cursor, plan, described, _search.ReadAsync(cursor.Position, at, JournalContent.Rows, cancellation));
         var from = cursor.Position;
-        var order = new CopyOrder((ICopyView?)_prefetched ?? new PacedView(view, pace), described, _progress)
+        var order = new CopyOrder((ISourceSnapshot?)_prefetched ?? new PacedView(view, pace), described, _progress)
         {
             IsAtomic = IsAtomic,
             Pace = pace,
@@ -355,7 +355,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
     /// </summary>
     private async Task NoteKeptRowsAsync(CopyPlan plan, CancellationToken cancellation)
     {
-        if (!_parts.Target.ComparesRows || _parts.Kept is not { } data)
+        if (!_parts.Target.Abilities.ComparesRows || _parts.Kept is not { } data)
             return;
         foreach (var migration in plan.Missed)
             await data.KeepRowsAsync(migration, cancellation);
@@ -421,7 +421,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
     private async Task<bool> TryReleaseOthersAsync(
         ITableCopy copy, CopyPlan plan, JournalPosition at, CancellationToken cancellation)
     {
-        if (!copy.RunsBesideWrites || _parts.Target.KeepsHistory)
+        if (!copy.RunsBesideWrites || _parts.Target.Abilities.KeepsHistory)
             return StandStill("because the target takes no changes beside this copy");
         if (!mayFollow)
             return StandStill("because a migration or a request has interrupted the previous attempt");
@@ -531,7 +531,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
 
     /// <summary>The copied tables for whose changes up to the view the copied rows do not stand.</summary>
     private HashSet<string> ReplayedOf(ITableCopy copy) =>
-        _parts.Target.OverwritesKeptTables ? [.. copy.Bounded] : [.. copy.Bounded, .. kept.Replayed];
+        _parts.Target.Abilities.OverwritesKeptTables ? [.. copy.Bounded] : [.. copy.Bounded, .. kept.Replayed];
 
     /// <param name="isFollowed">Whether a table gets its rows' changes and its migrations.</param>
     /// <param name="copied">The tables that get only their rows' changes.</param>

@@ -16,7 +16,7 @@ internal sealed class Follower(TargetCursor cursor)
     /// <summary>So many unread frames make a backlog.</summary>
     private const int MinBacklogFrames = 200;
 
-    /// <summary>How long a backlog's transactions share a commit, if the target <see cref="ITarget.WritesAhead"/>.
+    /// <summary>How long a backlog's transactions share a commit, if the target <see cref="TargetAbilities.WritesAhead"/>.
     /// </summary>
     private static readonly TimeSpan BacklogCommitInterval = TimeSpan.FromSeconds(2);
 
@@ -82,8 +82,8 @@ internal sealed class Follower(TargetCursor cursor)
     {
         if (EndsAt(cursor.Position))
             return;
-        var reader = ReadsEarly ? cursor.Parts.Journal.ReadEarlyAfter(cursor.Position, _target.Content)
-            : cursor.Parts.Journal.ReadAfter(cursor.Position, _target.Content);
+        var reader = ReadsEarly ? cursor.Parts.Journal.ReadEarlyAfter(cursor.Position, _target.Abilities.Content)
+            : cursor.Parts.Journal.ReadAfter(cursor.Position, _target.Abilities.Content);
         await using var journal = new ReadAhead(reader, cursor.Policy.ApplySessions, cancellation);
         try
         {
@@ -93,7 +93,7 @@ internal sealed class Follower(TargetCursor cursor)
                 var entries = await journal.NextAsync();
                 Idle?.NoteOmitted(reader.Omitted);
                 var applying = ApplyAsync(entries, reader.SeenEnd, cancellation);
-                await journal.DuringAsync(applying, gathersMany: _deferredAt is not null || _target.ReadsRowsBack);
+                await journal.DuringAsync(applying, gathersMany: _deferredAt is not null || _target.Abilities.ReadsRowsBack);
                 isEnded = await applying || (!_isWithinTransaction && EndsAt(cursor.Position))
                     || (entries.Count == 0 && !_isWithinTransaction && await LookAroundAsync(cancellation));
             }
@@ -167,7 +167,7 @@ internal sealed class Follower(TargetCursor cursor)
     private bool TryDefer(long journalEnd)
     {
         var isBacklog = journalEnd - cursor.Position.Offset >= MinBacklogFrames && _changes.Count > 0;
-        return isBacklog && ReadsEarly && _target.WritesAhead
+        return isBacklog && ReadsEarly && _target.Abilities.WritesAhead
             && _time.GetElapsedTime(_deferredAt ??= _time.GetTimestamp()) < BacklogCommitInterval;
     }
 
@@ -177,7 +177,7 @@ internal sealed class Follower(TargetCursor cursor)
         switch (entry)
         {
             case ChangeEntry { Migration: { } migration, Table: { } names } change
-                when _target.KeepsHistory || state.Takes(migration):
+                when _target.Abilities.KeepsHistory || state.Takes(migration):
                 _changes.Add(change);
                 cursor.State = state.Apply(migration, names) with { }; // A new instance gets a commit of its own.
                 if (migration is { After: not null, IsDeparture: false } && _target.NeedsRows(migration))
@@ -198,7 +198,7 @@ internal sealed class Follower(TargetCursor cursor)
                 cursor.State = state.PassOver(migration, names);
                 break;
             case ChangeEntry change:
-                if (change.Table is null || _target.KeepsHistory || state.TakesChangesOf(change.Table.FullName))
+                if (change.Table is null || _target.Abilities.KeepsHistory || state.TakesChangesOf(change.Table.FullName))
                     _changes.Add(change);
                 cursor.State = change.Table is null ? state : state.Meet(change.Table);
                 break;
@@ -219,7 +219,7 @@ internal sealed class Follower(TargetCursor cursor)
         if (entry is ChangeEntry { Migration: { After: not null, IsDeparture: false } migration, Table: { } names })
         {
             _migrated.Add(names.FullName);
-            var changesRows = MigratedRows.Change(migration) || (migration.RenamesTable && !_target.ComparesRows);
+            var changesRows = MigratedRows.Change(migration) || (migration.RenamesTable && !_target.Abilities.ComparesRows);
             if (_orders.Exists(it => it.Tables?.Contains(names.FullName) == true)
                 || (isWritten && changesRows && _target.NeedsRows(migration)))
                 _unfilled.Add(names.FullName);
@@ -230,7 +230,7 @@ internal sealed class Follower(TargetCursor cursor)
             return;
         var due = cursor.State.Due.Intersect(_unfilled).ToList();
         _unfilled.Clear();
-        if (due.Count == 0 || !cursor.State.HasCopied || _target.KeepsHistory)
+        if (due.Count == 0 || !cursor.State.HasCopied || _target.Abilities.KeepsHistory)
             return;
         if (!IsAtomic && cursor.Atomic?.MayTry(cursor) == true)
             throw new MigrationDeferredException();

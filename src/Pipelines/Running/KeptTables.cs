@@ -36,10 +36,10 @@ internal sealed class KeptTables
             name => keepsAll || parts.SnapshotLimitOf(name) is not null || parts.Kept?.Of(name)?.HasRows == true)];
         Replayed = [.. Archives.Intersect(plan.NamesWhere(it => it is { Phase: TablePhase.Stale, WasComplete: true }))];
         WithUsersRows = [.. tables.Where(TellsUsersRows).Select(table => table.Table.Names.FullName)];
-        if (parts.Target.ComparesRows || !rule.Defaults.CopyDeletesExtraRows)
+        if (parts.Target.Abilities.ComparesRows || !rule.Defaults.CopyDeletesExtraRows)
             Replayed.UnionWith(WithUsersRows);
 
-        var mayBeOutdated = Replayed.Overlaps(plan.Migrated) && !parts.Target.OverwritesKeptTables;
+        var mayBeOutdated = Replayed.Overlaps(plan.Migrated) && !parts.Target.Abilities.OverwritesKeptTables;
         var skipped = mayBeOutdated ? await FindOutdatedAsync(between) : [];
         skipped.UnionWith(_refused);
         foreach (var name in Archives)
@@ -53,9 +53,9 @@ internal sealed class KeptTables
 
         // Such a target has looked for the user's rows in the interrupted copy, and would now replace their table.
         var endangered = plan.NamesWhere(it => it.AsksBeforeDeleting).Except(WithUsersRows).Except(Archives);
-        if (parts.Target.OverwritesKeptTables && endangered.FirstOrDefault() is { } replaced)
+        if (parts.Target.Abilities.OverwritesKeptTables && endangered.FirstOrDefault() is { } replaced)
             throw ExtraRowLog.AskAfterInterruption(cursor.Policy.Pipeline, replaced, "the rows");
-        if (parts.Target.OverwritesKeptTables && rule.Defaults.StopsAtPossibleRestore
+        if (parts.Target.Abilities.OverwritesKeptTables && rule.Defaults.StopsAtPossibleRestore
             && plan.NamesWhere(it => it.MayBeOnlyCopy).FirstOrDefault() is { } unsaved)
             throw ExtraRowLog.AskAfterRestart(cursor.Policy.Pipeline, unsaved, "This target cannot save them");
 

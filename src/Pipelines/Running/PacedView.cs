@@ -6,7 +6,7 @@ using Millrace.Pipelines.Targets;
 namespace Millrace.Pipelines.Running;
 
 /// <summary>A view whose reads keep to a copy's rate.</summary>
-internal sealed class PacedView(ICopyView whole, CopyPace pace) : DelegatingView(whole)
+internal sealed class PacedView(ISourceSnapshot whole, CopyPace pace) : DelegatingView(whole)
 {
     public override IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
         ViewTable table, string? condition, CancellationToken cancellation) =>

@@ -17,8 +17,8 @@ internal sealed class SnapshotWait(TargetCursor cursor, Func<JournalPosition, Ca
     private readonly RunParts _parts = cursor.Parts;
 
     /// <param name="before">The journal's end.</param>
-    public async Task<ICopyView> OpenAsync(
-        Func<CancellationToken, Task<ICopyView>> open, JournalPosition before, CancellationToken cancellation)
+    public async Task<ISourceSnapshot> OpenAsync(
+        Func<CancellationToken, Task<ISourceSnapshot>> open, JournalPosition before, CancellationToken cancellation)
     {
         using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var opening = open(abandoned.Token);

@@ -91,7 +91,7 @@ internal sealed class TargetCursor(
     {
         await RequireWritableAsync(changes, cancellation);
         var isNew = !ReferenceEquals(State, Stored);
-        List<string> half = isNew && !parts.Target.KeepsHistory ? [.. State.HalfMigrated] : [];
+        List<string> half = isNew && !parts.Target.Abilities.KeepsHistory ? [.. State.HalfMigrated] : [];
         half.ForEach(table => progress.Find(HalfMigration.Of(table)));
         progress.Await("the target to commit");
         await parts.Target.CommitAsync(changes, Position, isNew ? StoredJson.Write(State) : null, cancellation);

@@ -98,7 +98,7 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
             await new Follower(cursor)
             {
                 EndsIn = state => state.NeedsCopy,
-                ReadsEarly = cursor.Parts.Target.RollsBack,
+                ReadsEarly = cursor.Parts.Target.Abilities.RollsBack,
                 Idle = policy.IdleCheck is { } interval && cursor.Parts.Cutover is null
                     ? new IdlePace(interval, progress.Time) : null,
             }.RunAsync(cancellation);

@@ -1,7 +1,7 @@
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
-using Millrace.Pipelines.Modes;
+using Millrace.Pipelines.Rules.Modes;
 
 namespace Millrace.Pipelines.Selftests;
 

@@ -3,7 +3,7 @@ using Millrace.Connect.Io;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Connect.Verifying;
-using Millrace.Pipelines.Modes;
+using Millrace.Pipelines.Rules.Modes;
 using Millrace.Schemas.Changes;
 
 namespace Millrace.Pipelines.Selftests;

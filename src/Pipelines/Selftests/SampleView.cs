@@ -7,7 +7,7 @@ using Millrace.Pipelines.Targets;
 namespace Millrace.Pipelines.Selftests;
 
 /// <summary>One sample table, as a copy reads it.</summary>
-internal sealed class SampleView(SampleTable sample, LogPosition position) : ICopyView, ICopyProgress
+internal sealed class SampleView(SampleTable sample, LogPosition position) : ISourceSnapshot, ICopyProgress
 {
     private const int BatchRows = 50;
 

@@ -26,7 +26,7 @@ internal sealed class SharedCopy(ViewRequest target, ViewRequest topics)
 
     /// <summary>The full names of the tables that each reader copies, once it has chosen them.</summary>
     private readonly Dictionary<CopyReader, HashSet<string>> _chosen = [];
-    private ICopyView? _view;
+    private ISourceSnapshot? _view;
 
     public ICopySource Source => target.Source;
 

@@ -36,7 +36,7 @@ internal interface ISinkTables
     bool LoadsBesideWrites => true;
 
     /// <summary>
-    /// Whether writes and loads keep the values of <see cref="SinkTable.KeptColumns"/> by themselves. Otherwise a
+    /// Whether writes and loads keep the values of <see cref="SinkTable.RetainedColumns"/> by themselves. Otherwise a
     /// copied row has an unchanged field for each such value.
     /// </summary>
     bool MergesColumns => false;
@@ -153,7 +153,7 @@ internal sealed record SinkTable(string Topic, Client.TopicPartition Partition)
     public KnownColumns? Known { get; init; }
 
     /// <summary>The columns that the source lacks, and whose stored values must stay.</summary>
-    public IReadOnlyList<string> KeptColumns { get; init; } = [];
+    public IReadOnlyList<string> RetainedColumns { get; init; } = [];
 
     /// <summary>In an alteration: what the old rows get in the new columns; null if no row changes.</summary>
     public RowFill? Fill { get; init; }
@@ -166,7 +166,7 @@ internal sealed record SinkTable(string Topic, Client.TopicPartition Partition)
         Row?.Fields?.Select(it => it.Name).Union(Known?.Names ?? []) ?? Known?.Names;
 
     /// <summary>The fields that it has written earlier, and whose columns a load removes.</summary>
-    public IEnumerable<string> Obsolete => Known?.Former.Except(KeptColumns) ?? [];
+    public IEnumerable<string> Obsolete => Known?.Former.Except(RetainedColumns) ?? [];
 
     /// <summary>Applies <see cref="Renames"/> to the fields of a stored row.</summary>
     public void RenameIn(Dictionary<string, Value> fields)

@@ -28,7 +28,7 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     private readonly DeletionRule _rule = limits is not null ? context.Deletions
         : context.Deletions with { AllowsDrops = null, Policies = new(), PredatesDrops = true };
     private readonly Alterations _abilities =
-        Abilities.OfStore(limits?.Alters ?? Alterations.Extensions, context.Deletions);
+        FollowedAlterations.OfStore(limits?.Alters ?? Alterations.Extensions, context.Deletions);
     private readonly HashSet<string> _outdated = [];
 
     /// <summary>The outdated tables whose rows may have other keys, or may be gone without events.</summary>

@@ -188,7 +188,7 @@ internal sealed partial class SinkTarget
         await _writer.SkipAsync(loaders.Select(it => (it.Table.Topic, it.Order.Version + 1)), cancellation);
 
         // A load in place may neither store a position nor give the table all of its columns.
-        foreach (var topic in loaders.Where(it => it.Target.KeptColumns is []).Select(it => it.Table.Topic))
+        foreach (var topic in loaders.Where(it => it.Target.RetainedColumns is []).Select(it => it.Table.Topic))
             _notes[topic] = _notes[topic] with { IsLoaded = true };
     }
 
@@ -207,7 +207,7 @@ internal sealed partial class SinkTarget
         };
         return new TableLoader(_writer, order, described, load)
         {
-            Target = WithNotes(_records.Describe(described), table) with { KeptColumns = retention.Columns },
+            Target = WithNotes(_records.Describe(described), table) with { RetainedColumns = retention.Columns },
             Part = part,
             OldRows = load.IsFirst ? 0 : await TryCountAsync(table, cancellation),
             SavesReplacedRows = SavesReplacedRows(table.FullName, order),
@@ -363,7 +363,7 @@ internal sealed partial class SinkTarget
 
         private async ValueTask LoadAsync(TableLoader loader, ISinkTables tables, CancellationToken cancellation)
         {
-            await using var kept = await target.KeptValuesAsync(loader.Target.KeptColumns, cancellation);
+            await using var kept = await target.KeptValuesAsync(loader.Target.RetainedColumns, cancellation);
             await using var replaced = await target.ReplacedRowsAsync(loader, cancellation);
             await loader.StageAsync(tables, target.NewRecords(), kept, replaced, cancellation);
         }

@@ -15,7 +15,7 @@ internal sealed partial class SinkTarget
     private SinkTable WithNotes(SinkTable table, JournalTable names) => table with
     {
         Known = SinkPipeline.OnlyRoutes(_context.Config) ? Rules.Known.Of(names.FullName) : null,
-        KeptColumns = _context.Kept.Of(names.FullName)?.Columns ?? [],
+        RetainedColumns = _context.Kept.Of(names.FullName)?.Columns ?? [],
     };
 
     private async Task<Retention> RetentionAsync(

@@ -23,7 +23,7 @@ internal sealed partial class SinkTarget
     private MigrationRules Rules => field ??= new(_context, _owners, Tables?.Limits, CountAsync);
 
     public bool NeedsRows(Migration migration) => KeepsHistory
-        ? !migration.IsDeparture && CheapestStep.For(migration.Changes, Abilities.OfHistory) == TargetStep.Copy
+        ? !migration.IsDeparture && CheapestStep.For(migration.Changes, FollowedAlterations.OfHistory) == TargetStep.Copy
         : Rules.NeedsRows(migration);
 
     public bool IsHalfAltered(string table) => _halfAltered.Contains(table);

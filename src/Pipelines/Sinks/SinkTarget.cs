@@ -37,16 +37,15 @@ internal sealed partial class SinkTarget : ITarget
         _owners = new TableOwners(context);
         _places = new SharedPlaces(context);
         _usersRows = new UsersRows(sink, context, CountAsync);
-        KeepsHistory = !sink.IsKeyed(context.Config);
+        var isKeyed = sink.IsKeyed(context.Config);
+        Abilities = new() { KeepsHistory = !isKeyed, CarriesRenames = isKeyed, OverwritesKeptTables = true };
     }
 
     public JournalPosition? Durable => _progress.Durable;
 
-    public bool KeepsHistory { get; }
+    public TargetAbilities Abilities { get; }
 
-    public bool CarriesRenames => !KeepsHistory;
-
-    public bool OverwritesKeptTables => true;
+    private bool KeepsHistory => Abilities.KeepsHistory;
 
     public bool MayBeOwn { get; private set; }
 

@@ -1,6 +1,6 @@
 using Millrace.Connect.Copying;
 using Millrace.Pipelines.Core;
-using Millrace.Pipelines.Filters;
+using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Sinks;

@@ -51,7 +51,7 @@ internal static partial class CheapestStep
 
         // The capture orders a copy after a rename that does more, although its migration has no statement either.
         var mayLackChanges = migration.MayMissChanges || (migration.MayHideDeletes && !migration.RenamesTable);
-        return Abilities.OfTopic.HasFlag(migration.Changes) && !addsComputedField && !mayChangeMask && !mayLackChanges;
+        return FollowedAlterations.OfTopic.HasFlag(migration.Changes) && !addsComputedField && !mayChangeMask && !mayLackChanges;
     }
 
     /// <summary>The step of a source's table in SQL.</summary>
@@ -64,7 +64,7 @@ internal static partial class CheapestStep
         // A definition without parts lacks keys and collations, so only the statement shows such a change.
         var isWhole = table.Parts is not null
             || (migration.Statement is { } sql ? !KeysOrCollations().IsMatch(sql) : isOnlyRenamed);
-        return padsValues || !isWhole ? TargetStep.Copy : For(migration.Changes, Abilities.OfSql);
+        return padsValues || !isWhole ? TargetStep.Copy : For(migration.Changes, FollowedAlterations.OfSql);
     }
 
     /// <summary>Whether a migration may not fit a pipeline's filters and names, so that it is left to a copy.</summary>

@@ -63,10 +63,10 @@ internal static partial class CheapestStep
         var lacksParts = ChangesParts(migration) && !target.TranslatesParts;
         return target.Origin switch
         {
-            DefinitionOrigin.Events => Exceeds(Abilities.OfEventTables),
-            DefinitionOrigin.SameProduct => Exceeds(Abilities.OfSameProduct) || target.LacksDetails,
+            DefinitionOrigin.Events => Exceeds(FollowedAlterations.OfEventTables),
+            DefinitionOrigin.SameProduct => Exceeds(FollowedAlterations.OfSameProduct) || target.LacksDetails,
             _ when target.TranslatesColumns => lacksParts,
-            _ => Exceeds(Abilities.OfOtherProduct) || target.LacksDetails || ChangesDetails(migration) || lacksParts,
+            _ => Exceeds(FollowedAlterations.OfOtherProduct) || target.LacksDetails || ChangesDetails(migration) || lacksParts,
         };
 
         bool Exceeds(Alterations abilities) => For(migration.Changes, abilities) == TargetStep.Copy;

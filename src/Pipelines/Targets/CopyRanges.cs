@@ -13,7 +13,7 @@ internal static class CopyRanges
 
     /// <summary>Returns the ranges' conditions. A single null stands for all rows.</summary>
     public static async Task<IReadOnlyList<string?>> OfAsync(
-        ICopyView view, DescribedTable table, int jobs, CancellationToken cancellation)
+        ISourceSnapshot view, DescribedTable table, int jobs, CancellationToken cancellation)
     {
         var rows = table.Table.EstimatedRows;
         var ranges = (int)Math.Max(rows / MaxRangeRows, Math.Min(rows / MinRangeRows, jobs));

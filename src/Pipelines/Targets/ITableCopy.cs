@@ -73,7 +73,7 @@ internal interface ITableCopy : IAsyncDisposable
     Task FinishAsync(CancellationToken cancellation);
 }
 
-internal sealed record CopyOrder(ICopyView View, IReadOnlyList<DescribedTable> Tables, ICopyProgress Progress)
+internal sealed record CopyOrder(ISourceSnapshot View, IReadOnlyList<DescribedTable> Tables, ICopyProgress Progress)
 {
     /// <summary>How many tables or ranges are loaded or indexed at once.</summary>
     public int Jobs { get; init; } = 1;

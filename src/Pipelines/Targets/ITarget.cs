@@ -18,40 +18,7 @@ internal sealed record Checkpoint(JournalPosition Position, string State);
 /// </summary>
 internal interface ITarget : IAsyncDisposable
 {
-    JournalContent Content => JournalContent.Rows;
-
-    /// <summary>
-    /// Whether its readers expect every change. Before a copy, such a target gets all changes that the journal has up
-    /// to the view's position, and commits them. Only its first copy starts at that position.
-    /// </summary>
-    bool KeepsHistory => false;
-
-    /// <summary>Whether it refuses an update that lacks a value, with no remedy, if it does not have the row.</summary>
-    bool RefusesPartialRows => false;
-
-    /// <summary>Whether its copies replace single rows, so that a migration's copy can leave the user's.</summary>
-    bool ComparesRows => false;
-
-    /// <summary>Whether each table that keeps its extra rows is among <see cref="ITableCopy.Overwritten"/>.</summary>
-    bool OverwritesKeptTables => false;
-
-    /// <summary>Whether its open transaction leaves no trace, so that it may begin one that the journal has in part.
-    /// </summary>
-    bool RollsBack => false;
-
-    /// <summary>Whether a backlog is best written as several reads in one commit, by <see cref="BeginWriteAsync"/>.
-    /// </summary>
-    bool WritesAhead => false;
-
-    /// <summary>Whether each batch also costs queries of the target's rows, so that a backlog needs large ones.
-    /// </summary>
-    bool ReadsRowsBack => false;
-
-    /// <summary>Whether it takes a copy that <see cref="CopyOrder.IsAtomic"/>.</summary>
-    bool CopiesAtomically => false;
-
-    /// <summary>Whether it can rename a table among the changes that come with other tables' copy.</summary>
-    bool CarriesRenames => false;
+    TargetAbilities Abilities { get; }
 
     /// <summary>After a claim without a checkpoint: whether that may have been lost with the server's notes.</summary>
     bool MayBeOwn => false;
@@ -165,6 +132,10 @@ internal sealed class TableRefusedException(string table, string problem, Except
 
     /// <summary>Why that copy is needed, as a clause for the pipeline's history.</summary>
     public string CopyReason { get; init; } = "a migration has changed its rows";
+
+    /// <summary>Has the run copy a table, without the user.</summary>
+    public static TableRefusedException CopyOf(string table, string reason) =>
+        new(table, $"table {table} is copied again: {reason}") { IsExpected = true, CopyReason = reason };
 
     /// <summary>A table's name in the target is too long, or that of another table.</summary>
     public static TableRefusedException OfName(string name, string problem, string pipeline) => new(name, problem)

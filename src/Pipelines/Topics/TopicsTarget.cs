@@ -65,9 +65,7 @@ internal sealed class TopicsTarget : ITarget
         _leftReaders = new LeftReaders(_context, _router);
     }
 
-    public JournalContent Content => JournalContent.Events;
-
-    public bool KeepsHistory => true;
+    public TargetAbilities Abilities { get; } = new() { Content = JournalContent.Events, KeepsHistory = true };
 
     public bool AwaitsCopy => _rows?.AwaitsCopy == true;
 

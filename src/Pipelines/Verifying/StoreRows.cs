@@ -3,10 +3,12 @@ using Millrace.Connect.Io;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Stored;
-using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Rules.Cascades;
+using Millrace.Pipelines.Rules.Casts;
+using Millrace.Pipelines.Rules.Casts.Syntax;
+using Millrace.Pipelines.Rules.Keyless;
 using Millrace.Pipelines.Sinks;
-using Millrace.Pipelines.Stores;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 

@@ -4,8 +4,8 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Connect.Verifying;
-using Millrace.Pipelines.Filters;
-using Millrace.Pipelines.Modes;
+using Millrace.Pipelines.Rules.Filters.Syntax;
+using Millrace.Pipelines.Rules.Modes;
 using Millrace.Pipelines.Sinks;
 using Millrace.Schemas.Changes;
 

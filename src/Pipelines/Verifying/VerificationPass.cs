@@ -9,8 +9,8 @@ using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Connect.Verifying;
 using Millrace.Pipelines.Products;
-using Millrace.Pipelines.Pseudonyms;
 using Millrace.Pipelines.Rules;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Status;
 
 namespace Millrace.Pipelines.Verifying;

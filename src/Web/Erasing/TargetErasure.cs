@@ -6,8 +6,8 @@ using Millrace.Connect.Sinks.Tasks;
 using Millrace.Core.Model;
 using Millrace.Pipelines;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Modes;
-using Millrace.Pipelines.Pseudonyms;
+using Millrace.Pipelines.Rules.Modes;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Web.Tracing;
 
 namespace Millrace.Web.Erasing;

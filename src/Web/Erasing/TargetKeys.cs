@@ -1,6 +1,6 @@
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Pseudonyms;
+using Millrace.Pipelines.Rules.Pseudonyms;
 
 namespace Millrace.Web.Erasing;
 

@@ -1,10 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Config;
-using Millrace.Pipelines.Casts;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Web.Rest;
 using static Millrace.Web.Manifests.ManifestFormat;
 

@@ -18,7 +18,7 @@ internal sealed class SourceMeeting(IConnectors connectors, ConnectorConfig capt
 {
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(20);
 
-    private ICopyView? _view;
+    private ISourceSnapshot? _view;
 
     /// <summary>Null unless this node writes the source's tables.</summary>
     public required Brake? Brake { get; init; }
@@ -28,7 +28,7 @@ internal sealed class SourceMeeting(IConnectors connectors, ConnectorConfig capt
     public FedSource Source => source;
 
     /// <summary>The view of the last <see cref="MeetAsync"/>.</summary>
-    public ICopyView View => _view ?? throw new InvalidOperationException("no view is open");
+    public ISourceSnapshot View => _view ?? throw new InvalidOperationException("no view is open");
 
     public ValueTask DisposeAsync() => Interlocked.Exchange(ref _view, null)?.DisposeAsync() ?? default;
 

@@ -49,9 +49,7 @@ internal sealed class TablesTarget : ITarget
     /// <summary>Whether each table with rows gets its topic, even if the capture leaves that empty.</summary>
     public required bool CreatesTopics { get; init; }
 
-    public bool RefusesPartialRows => true;
-
-    public bool CarriesRenames => true;
+    public TargetAbilities Abilities { get; } = new() { RefusesPartialRows = true, CarriesRenames = true };
 
     public JournalPosition? Durable { get; private set; }
 

@@ -134,7 +134,7 @@ internal sealed class ReadersWait(TraceContext context, string pipeline, IReadOn
 
         // A target that is behind does not list a new table yet.
         var lists = ReaderLists.Of(reports.SourceProperties, pipeline) is null ? null
-            : (await context.Connectors.ConfigForAsync(Capture, pipeline, cancellation)).OwnLists;
+            : (await context.Connectors.ConfigForAsync(Capture, pipeline, cancellation)).ReaderSelection;
         var stream = OwnTopics.AreOf(reports.SinkProperties) ? pipeline : null;
         var stored = await TopicsCheckpoint.ReadAsync(context, Capture, stream, cancellation);
         var tables = stored.TablesOf(Capture, stream).Concat(JournalReaders.TablesOf(context.Connectors))

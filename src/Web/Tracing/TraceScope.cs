@@ -6,7 +6,7 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Core.Authorization;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Filters;
+using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Schemas.Changes;
 using Millrace.Web.Access;
 using Millrace.Web.Feeds;

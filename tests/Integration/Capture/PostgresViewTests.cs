@@ -170,7 +170,7 @@ public sealed class PostgresViewTests : IAsyncLifetime
             File.WriteAllTextAsync(secret, password, Cancellation));
     }
 
-    private static async Task<string> CopyAsync(ICopyView view)
+    private static async Task<string> CopyAsync(ISourceSnapshot view)
     {
         var table = view.Tables.Single(it => it.Names.Name == "t");
         var text = new StringBuilder();

@@ -87,7 +87,7 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
             ? "restored"
             : null);
 
-    public async Task<ICopyView> OpenViewAsync(int readers, string? captured, CancellationToken cancellation)
+    public async Task<ISourceSnapshot> OpenViewAsync(int readers, string? captured, CancellationToken cancellation)
     {
         if (!world.HasLongTransactions)
             return await world.Call(() => new View(this, Log.Count - 1));
@@ -112,7 +112,7 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
     public ImmutableSortedDictionary<string, long> TablesAt(LogPosition position) =>
         Log[((Place)position).Index].Tables;
 
-    internal sealed class View(SimSource source, int index) : ICopyView
+    internal sealed class View(SimSource source, int index) : ISourceSnapshot
     {
         public ImmutableSortedDictionary<string, long> Rows => source.Log[index].Tables;
 

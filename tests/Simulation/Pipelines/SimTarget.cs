@@ -17,13 +17,13 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
     /// <summary>The last write that was only begun, whose error the next call gets; null after a commit.</summary>
     private Task? _begun;
 
-    public bool RollsBack => true;
-
-    public bool ComparesRows => world.ComparesRows;
-
-    public bool WritesAhead => true;
-
-    public bool CopiesAtomically => world.CopiesAtomically;
+    public TargetAbilities Abilities { get; } = new()
+    {
+        RollsBack = true,
+        ComparesRows = world.ComparesRows,
+        WritesAhead = true,
+        CopiesAtomically = world.CopiesAtomically,
+    };
 
     public JournalPosition? Durable => _claimed.Checkpoint?.Position;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Pseudonyms;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Web.Erasing;
 
 namespace Millrace.Unit.Web;

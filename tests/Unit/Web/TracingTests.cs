@@ -5,7 +5,7 @@ using Millrace.Connect;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Filters;
+using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Pipelines.Status;
 using Millrace.Web.Tracing;
 

@@ -6,7 +6,7 @@ using Millrace.Connect.Migrations;
 namespace Millrace.Connect.Jdbc.Postgres.Cutover;
 
 /// <summary>Compares the owners and grants of large objects.</summary>
-internal sealed class LargeObjectRights(Database database, ICopyView view)
+internal sealed class LargeObjectRights(Database database, ISourceSnapshot view)
 {
     private const string Owner = "OWNER";
 

@@ -70,7 +70,7 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
                 Replacement = Migration.Kept.Where(it => it.New.Name == column.Name)
                     .Select(it => Dialect.RenameColumn(Name, it.Old.Name, column.Name)).FirstOrDefault(),
             }),
-        .. KeptColumns.Where(Has).Select(column => Dialect.Quote(column))
+        .. RetainedColumns.Where(Has).Select(column => Dialect.Quote(column))
             .Select(column => Altered($"ALTER COLUMN {column} DROP NOT NULL, ALTER COLUMN {column} DROP DEFAULT")),
         .. RenamedColumns(), .. RemovedKey(),
         .. Migration.Kept.Where(it => Has(it.Old.Name) || Has(it.New.Name)).SelectMany(it => Changed(it.Old, it.New)),

@@ -56,7 +56,7 @@ internal sealed class PostgresMigrator(
         {
             Translated = run.Translated,
             Indexes = run.Indexes,
-            KeptColumns = run.KeptColumns,
+            RetainedColumns = run.RetainedColumns,
         };
         var steps = await StepsAsync(run, plan, existing, cancellation);
         if (Pipeline is not null)

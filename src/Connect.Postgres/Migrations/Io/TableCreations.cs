@@ -53,7 +53,7 @@ internal sealed class TableCreations(NpgsqlConnection sql, TableFilter filter, C
         }
         var fingerprints = await _catalog.FingerprintsAsync(oids, cancellation);
         var published = known.Values.Where(table => names?.Contains(table.State.FullName) != false
-            && config.OwnLists?.Selects(table.State.FullName) != false).ToList();
+            && config.ReaderSelection?.Selects(table.State.FullName) != false).ToList();
         return published.Count == fingerprints.Count && published.TrueForAll(
             table => !table.IsLoose && table.Fingerprint == fingerprints.GetValueOrDefault(table.Oid, ""));
     }

@@ -23,10 +23,10 @@ internal abstract class CopySource(SourceKind kind, ConnectorConfig config) : IC
     public Task<string?> FindDoubtAsync(LogPosition position, CancellationToken cancellation) =>
         ExplainedAsync(DoubtHistoryAsync(position, cancellation));
 
-    public Task<ICopyView> OpenViewAsync(int readers, string? captured, CancellationToken cancellation)
+    public Task<ISourceSnapshot> OpenViewAsync(int readers, string? captured, CancellationToken cancellation)
     {
         // A reader with its own lists does not follow the tables that signals have added.
-        var offset = captured is null || config.OwnLists is not null ? null
+        var offset = captured is null || config.ReaderSelection is not null ? null
             : CaptureOffset.Of(kind.ParsePosition, Encoding.UTF8.GetBytes(captured), null);
         return ExplainedAsync(OpenAsync(readers, offset, cancellation));
     }
@@ -41,7 +41,7 @@ internal abstract class CopySource(SourceKind kind, ConnectorConfig config) : IC
     protected abstract Task<string?> CompareHistoryAsync(LogPosition position, CancellationToken cancellation);
 
     /// <param name="captured">Has the tables that signals have added.</param>
-    protected abstract Task<ICopyView> OpenAsync(int readers, CaptureOffset? captured, CancellationToken cancellation);
+    protected abstract Task<ISourceSnapshot> OpenAsync(int readers, CaptureOffset? captured, CancellationToken cancellation);
 
     private async Task<T> ExplainedAsync<T>(Task<T> call)
     {

@@ -123,5 +123,5 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
 
     private Remedy RunAlter(string option, string name) =>
         "run " + Remedy.Alter(
-            config.OwnLists?.Reader ?? config[CaptureProperties.TopicPrefix], option, CommandOption.PatternOf(name));
+            config.ReaderSelection?.Reader ?? config[CaptureProperties.TopicPrefix], option, CommandOption.PatternOf(name));
 }

@@ -39,7 +39,7 @@ public class CapturePlugin : SourcePlugin, ICapturePlugin
     IJournal ICapturePlugin.JournalOf(ConnectorConfig config, string bootstrapServers)
     {
         var shared = _kind.OpenJournal(config, bootstrapServers);
-        return config.OwnLists is not { } own ? shared
+        return config.ReaderSelection is not { } own ? shared
             : new FilteredJournal(shared, start => new ReaderEntries(_kind, config, own, shared, start).ApplyAsync);
     }
 

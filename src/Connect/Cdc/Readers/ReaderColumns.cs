@@ -11,7 +11,7 @@ namespace Millrace.Connect.Cdc.Readers;
 /// Compares the columns that a reader wants with those that other lists give it. A state is the capture's at some
 /// position, and has the tables' definitions there. Immutable.
 /// </summary>
-internal sealed class ReaderColumns(SourceKind kind, ConnectorConfig config, OwnLists own)
+internal sealed class ReaderColumns(SourceKind kind, ConnectorConfig config, ReaderSelection own)
 {
     private const string Family = "column.";
 

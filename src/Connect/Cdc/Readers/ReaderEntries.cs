@@ -15,7 +15,7 @@ namespace Millrace.Connect.Cdc.Readers;
 /// </summary>
 /// <param name="position">Where the reader starts.</param>
 internal sealed class ReaderEntries(
-    SourceKind kind, ConnectorConfig config, OwnLists own, IJournal journal, JournalPosition position)
+    SourceKind kind, ConnectorConfig config, ReaderSelection own, IJournal journal, JournalPosition position)
 {
     private const int MaxTables = 100_000;
 

@@ -30,7 +30,7 @@ internal sealed class StandardCopySource(StandardKind kind, ConnectorConfig conf
         return gaps.FirstOrDefault(gap => gap.IsRewind)?.Missing;
     }
 
-    protected override async Task<ICopyView> OpenAsync(
+    protected override async Task<ISourceSnapshot> OpenAsync(
         int readers, CaptureOffset? captured, CancellationToken cancellation)
     {
         var source = new SourceAccess(_kind, _kind.ContextOf(Config, captured, log: log));

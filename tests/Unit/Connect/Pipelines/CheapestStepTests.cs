@@ -81,8 +81,8 @@ public sealed class CheapestStepTests
     {
         Alterations[] targets =
         [
-            Abilities.OfSameProduct, Abilities.OfOtherProduct, Abilities.OfEventTables, Abilities.OfHistory,
-            Abilities.OfSql, Warehouse, Alterations.Extensions,
+            FollowedAlterations.OfSameProduct, FollowedAlterations.OfOtherProduct, FollowedAlterations.OfEventTables, FollowedAlterations.OfHistory,
+            FollowedAlterations.OfSql, Warehouse, Alterations.Extensions,
         ];
 
         Assert.Equal(Parse(steps), targets.Select(it => CheapestStep.For(Migrations[migration].Changes, it)));

@@ -162,7 +162,7 @@ public sealed class ExplainTests
     {
         var capture = PostgresConfig.Of(new Dictionary<string, string>(Capture.Given) { [property] = value });
         var context = new TargetContext(Sink, capture, BootstrapServers: "") { Notes = null! };
-        var store = new StoreForecast(context, Abilities.OfTopic);
+        var store = new StoreForecast(context, FollowedAlterations.OfTopic);
         string[] scripts =
             ["RENAME TABLE t TO u", "ALTER TABLE t RENAME COLUMN v TO w", "ALTER TABLE t ADD x int DEFAULT 1"];
 

@@ -1,4 +1,4 @@
-using Millrace.Pipelines.Casts;
+using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Unit.Connect.Pipelines;

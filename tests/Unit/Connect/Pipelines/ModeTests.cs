@@ -1,5 +1,5 @@
 using Millrace.Connect.Sinks.Stored;
-using Millrace.Pipelines.Modes;
+using Millrace.Pipelines.Rules.Modes;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 
@@ -67,8 +67,8 @@ public sealed class ModeTests
         Assert.NotNull(kept.ConflictWith(Of("id smallint")));
         Assert.NotNull(kept.ConflictWith(kept with { Key = ["gone"] }));
 
-        static KeptColumns Of(params string[] columns) =>
-            new([.. columns.Select(it => it.Split(' ')).Select(it => new KeptColumn(it[0], it[1], ""))], ["id"]);
+        static RetainedColumns Of(params string[] columns) =>
+            new([.. columns.Select(it => it.Split(' ')).Select(it => new RetainedColumn(it[0], it[1], ""))], ["id"]);
     }
 
     [Theory]
@@ -84,7 +84,7 @@ public sealed class ModeTests
         Assert.NotNull(Of(after, "id").ConflictWith(Of(before, "id")));
         Assert.NotNull(Of(before, "v").ConflictWith(Of(after, "v")));
 
-        static KeptColumns Of(string type, string key) => new([new KeptColumn("v", type, "")], [key]);
+        static RetainedColumns Of(string type, string key) => new([new RetainedColumn("v", type, "")], [key]);
     }
 
     [Theory]
@@ -100,8 +100,8 @@ public sealed class ModeTests
 
         Assert.Equal(expected, string.Join(' ', displaced.Select(it => it.InTarget)));
 
-        static KeptColumns Of(string columns) =>
-            new([.. columns.Split(' ').Select(it => new KeptColumn(it[..1], "text", "") { Origin = it[1..] })], []);
+        static RetainedColumns Of(string columns) =>
+            new([.. columns.Split(' ').Select(it => new RetainedColumn(it[..1], "text", "") { Origin = it[1..] })], []);
     }
 
     [Fact]
@@ -115,8 +115,8 @@ public sealed class ModeTests
         var reused = Assert.Single(DisplacedColumn.AllOf(kept, Of("w", "v"), [addition]));
         Assert.Equal(("v", "w"), (reused.Name, reused.InSource));
 
-        static KeptColumns Of(params string[] names) =>
-            new([.. names.Select(it => new KeptColumn(it, "text", ""))], []);
+        static RetainedColumns Of(params string[] names) =>
+            new([.. names.Select(it => new RetainedColumn(it, "text", ""))], []);
 
         static TableDefinition Table(params string[] names) =>
             new("shop", "t", [.. names.Select((name, i) => new ColumnDefinition(i + 1, name, "text"))], []);

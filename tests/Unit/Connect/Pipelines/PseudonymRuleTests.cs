@@ -3,7 +3,7 @@ using Millrace.Client.Consuming;
 using Millrace.Connect;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Pseudonyms;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Journal;

@@ -1,5 +1,6 @@
 using Millrace.Connect.Journal;
-using Millrace.Pipelines.Stores;
+using Millrace.Pipelines.Rules;
+using Millrace.Pipelines.Rules.Casts;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;

@@ -28,7 +28,7 @@ public sealed class TableRenameTests
     [Fact]
     public void AnArchiveKeepsTheTableOfTheFormerName()
     {
-        Assert.Equal(Alterations.RenameTable, Abilities.OfStore(Alterations.RenameTable, new()));
-        Assert.Equal(Alterations.None, Abilities.OfStore(Alterations.RenameTable, new() { SkipsDeletes = true }));
+        Assert.Equal(Alterations.RenameTable, FollowedAlterations.OfStore(Alterations.RenameTable, new()));
+        Assert.Equal(Alterations.None, FollowedAlterations.OfStore(Alterations.RenameTable, new() { SkipsDeletes = true }));
     }
 }

@@ -1,0 +1,115 @@
+using System.Text.Json.Nodes;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Sinks;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Rules.Modes;
+
+/// <summary>
+/// A session's tables with modes, and its way to read them back. Their columns are a member of the checkpoint's state,
+/// so they commit with the migration that changes them. Owned by one session.
+/// </summary>
+/// <param name="modeOf">By a table's full name; null for a mirror.</param>
+internal sealed class ModeTables(ITarget target, Func<string, string?> modeOf, TableRecords records, string pipeline)
+    : IAsyncDisposable
+{
+    private const string Member = "kept_columns";
+    private const long MaxWrittenBytes = 32 << 20;
+
+    private readonly Dictionary<string, TableVersions> _open = [];
+    private Dictionary<string, RetainedColumns> _columns = [];
+    private IRowScanner? _scanner;
+    private string? _state;
+    private bool _hasChanged;
+
+    public ITarget Target => target;
+
+    /// <inheritdoc cref="PipelineSettings.SharesTables"/>
+    public bool AreShared { get; } = records.SourceName is not null;
+
+    /// <summary>The tables of a copy that has not switched. It reads their changes from the journal itself.</summary>
+    public HashSet<string> Copying { get; } = [];
+
+    public string? ModeOf(string table) => modeOf(table);
+
+    /// <summary>Also true for a renamed table's former name, under which its versions stay.</summary>
+    public bool HasVersions(string table) => modeOf(table) is not null || _columns.ContainsKey(table);
+
+    public RetainedColumns? ColumnsOf(string table) => _columns.GetValueOrDefault(table);
+
+    public ModeLayout LayoutOf(string mode, JournalTable table, RetainedColumns columns) =>
+        new(mode, table, records.RoutedTopicOf(table), columns, records.SourceName);
+
+    /// <summary>Whether a change has a value for which the sink has no type.</summary>
+    public bool IsRefused(JournalTable table, ChangeEntry change) =>
+        records.Convert(table, change.Record).Failure is not null;
+
+    /// <summary>Null if no copy has made the table.</summary>
+    public TableVersions? Find(JournalTable table)
+    {
+        var name = table.FullName;
+        if (!_open.ContainsKey(name) && modeOf(name) is { } mode && ColumnsOf(name) is { } columns)
+            _open[name] = new TableVersions(LayoutOf(mode, table, columns), pads: !target.Abilities.RollsBack, pipeline);
+        return _open.GetValueOrDefault(name);
+    }
+
+    /// <summary>Call it when the target's table has got a layout.</summary>
+    public async Task<TableVersions> SetAsync(ModeLayout layout, CancellationToken cancellation)
+    {
+        await PublishColumnsAsync(cancellation);
+        _hasChanged = true;
+        _columns[layout.Table.Names.FullName] = layout.Kept;
+        return _open[layout.Table.Names.FullName] = new TableVersions(layout, pads: !target.Abilities.RollsBack, pipeline);
+    }
+
+    public async ValueTask<IRowScanner> ScannerAsync(CancellationToken cancellation) =>
+        _scanner ??= await target.OpenScannerAsync(cancellation)
+            ?? throw new InvalidOperationException("The target cannot keep a mode.");
+
+    /// <summary>Lets the scanner see all versions. The target must have got every event that was made.</summary>
+    public async Task PublishAsync(CancellationToken cancellation)
+    {
+        await target.PublishAsync(cancellation);
+        foreach (var table in _open.Values)
+            table.ForgetWritten();
+    }
+
+    /// <summary>The same after new columns. It closes the scanner, which may have cached the former ones.</summary>
+    public async Task PublishColumnsAsync(CancellationToken cancellation)
+    {
+        await PublishAsync(cancellation);
+        await CloseScannerAsync();
+    }
+
+    /// <summary>Publishes the written versions if they take too much memory.</summary>
+    public Task TrimAsync(CancellationToken cancellation) =>
+        _open.Values.Sum(it => it.WrittenBytes) > MaxWrittenBytes ? PublishAsync(cancellation) : Task.CompletedTask;
+
+    /// <summary>Takes the columns out of a stored state, and returns the rest.</summary>
+    public string Load(string stored)
+    {
+        var state = StoredJson.Read<JsonObject>(stored);
+        if ((string?)state[Member] is { } packed)
+            _columns = StoredJson.ReadPacked<Dictionary<string, RetainedColumns>>(packed);
+        state.Remove(Member);
+        return _state = state.ToJsonString();
+    }
+
+    /// <summary>The state to store with a commit; null to keep the stored one.</summary>
+    public string? Save(string? given)
+    {
+        _state = given ?? _state;
+        if (_state is null || (given is null && !_hasChanged))
+            return null;
+        _hasChanged = false;
+        var state = StoredJson.Read<JsonObject>(_state);
+        state[Member] = StoredJson.WritePacked(_columns);
+        return state.ToJsonString();
+    }
+
+    public ValueTask DisposeAsync() => CloseScannerAsync();
+
+    private ValueTask CloseScannerAsync() => Interlocked.Exchange(ref _scanner, null)?.DisposeAsync() ?? default;
+}

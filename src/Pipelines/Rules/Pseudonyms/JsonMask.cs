@@ -1,0 +1,59 @@
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using Millrace.Schemas.Json;
+
+namespace Millrace.Pipelines.Rules.Pseudonyms;
+
+/// <summary>Writes "***" in the place of what some paths name in a document. A path passes through arrays.
+/// Immutable.</summary>
+/// <param name="paths">Such as $.a.b, between spaces.</param>
+internal sealed class JsonMask(string paths)
+{
+    private static readonly JsonDocumentOptions Options = new() { MaxDepth = 256 };
+
+    private readonly List<string[]> _paths = [.. paths.Split(' ').Select(path => path.Split('.')[1..])];
+
+    /// <exception cref="JsonException">The text is not JSON, or is nested too deeply.</exception>
+    public void Write(string document, JsonOutput output)
+    {
+        using var json = JsonDocument.Parse(document, Options);
+        Write(json.RootElement, _paths, depth: 0, output);
+    }
+
+    /// <param name="open">The paths whose first steps lead to this value.</param>
+    private static void Write(JsonElement value, List<string[]> open, int depth, JsonOutput output)
+    {
+        var count = 0;
+        if (open.Exists(path => path.Length == depth))
+        {
+            output.String("***");
+        }
+        else if (open.Count > 0 && value.ValueKind == JsonValueKind.Array)
+        {
+            output.Raw((byte)'[');
+            foreach (var item in value.EnumerateArray())
+            {
+                output.Raw(count++ == 0 ? ""u8 : ", "u8);
+                Write(item, open, depth, output);
+            }
+            output.Raw((byte)']');
+        }
+        else if (open.Count > 0 && value.ValueKind == JsonValueKind.Object)
+        {
+            output.Raw((byte)'{');
+            foreach (var member in value.EnumerateObject())
+            {
+                output.Raw(count++ == 0 ? ""u8 : ", "u8);
+                output.String(member.Name);
+                output.Raw(": "u8);
+                var inner = open.FindAll(path => path[depth] == "*" || member.NameEquals(path[depth]));
+                Write(member.Value, inner, depth + 1, output);
+            }
+            output.Raw((byte)'}');
+        }
+        else
+        {
+            output.Raw(JsonMarshal.GetRawUtf8Value(value));
+        }
+    }
+}

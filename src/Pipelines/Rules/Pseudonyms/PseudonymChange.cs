@@ -1,0 +1,66 @@
+using Millrace.Connect;
+using Millrace.Connect.Copying;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Released;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Rules.Pseudonyms;
+
+/// <summary>Compares a session's rules with those that its target was written with.</summary>
+internal sealed class PseudonymChange(
+    PseudonymSession session, ICopySource source, TableRules tableRules, TargetContext context)
+{
+    /// <summary>Returns a state with the rules, in which each table whose rules have changed needs a copy.</summary>
+    /// <exception cref="ConnectorException">The same reference now leads to another key.</exception>
+    public async Task<TargetState> OrderAsync(TargetState state, CancellationToken cancellation)
+    {
+        var old = state.Pseudonyms ?? new WrittenPseudonyms([], []);
+        var now = session.Written;
+        var hasOtherKey = old.KeyCheck != now.KeyCheck;
+        if (hasOtherKey && old.Key == now.Key)
+            throw new ConnectorException($"{now.Key} has another key than the target's pseudonyms were made with",
+                "restore the key. To replace all pseudonyms, give --pseudonym-key with another reference")
+            { Code = "pseudonym_key_changed" };
+
+        state = state with { Pseudonyms = session.Rules.IsEmpty ? null : now };
+        var isSame = !hasOtherKey && old.Rules.SequenceEqual(now.Rules) && old.Allowed.SequenceEqual(now.Allowed);
+        if (isSame || state.Tables.IsEmpty)
+            return state;
+
+        var before = new PseudonymRules(new PipelineRequest { Pseudonym = old.Rules, AllowColumns = old.Allowed });
+        var present = (await source.DescribeAsync(cancellation)).Select(it => it.Creation?.Table)
+            .OfType<TableDefinition>().ToList();
+
+        // The source may have renamed a hidden column since the target's position.
+        var definitions = present.Concat(old.Tables ?? []).ToLookup(table => table.FullName);
+        var names = present.Select(table => table.FullName).ToHashSet();
+        var copied = new List<string>();
+        foreach (var (table, progress) in state.Tables.Where(it => it.Value.Phase != TablePhase.Deselected))
+        {
+            var changed = definitions[table].SelectMany(it => it.Columns).Where(it => Changes(table, it.Name)).ToList();
+            if (changed.Count > 0 || !names.Contains(table))
+                copied.Add(table);
+            if (progress.IsOwned && changed.Exists(it => session.Rules.Hides(table, it.Name)) && KeepsRows(table))
+                Report(table);
+        }
+        return copied.Count == 0 ? state : state.Order(copied, "its pseudonyms or allowed columns have changed");
+
+        bool Changes(string table, string column) =>
+            before.ActionOf(table, column) != session.Rules.ActionOf(table, column)
+            || (hasOtherKey && session.Rules.RuleOf(table, column) is { NeedsKey: true });
+    }
+
+    private bool KeepsRows(string table)
+    {
+        var listed = context.Source?.ListedNameOf(context.Capture, table) ?? table;
+        return context.Deletions.SkipsDeletes || context.Kept.Of(table)?.HasRows == true
+            || tableRules.ModeOf(table) is not null || SnapshotLimits.Find(context.Capture, table, listed) is not null;
+    }
+
+    private void Report(string table) => context.Found(Finding.Wrong(WrittenPseudonyms.EarlierValues, table,
+        $"the target keeps rows of {table} that no copy replaces, with their values from before the present rules",
+        "delete those rows in the target, and run "
+        + Remedy.Alter(context.Config.Name, "--accept", $"{WrittenPseudonyms.EarlierValues}:{table}")));
+}
