@@ -42,18 +42,26 @@ internal sealed class ControlStatements(SessionContext session)
     public async Task<SqlResult> FlushAsync(Catalog catalog, CancellationToken cancellation, string? only = null)
     {
         var done = new HashSet<string>();
-        var objects = (await session.Permissions.ObjectsAsync(cancellation))
-            .Where(it => only is null || it.Entry.Name == only).ToList();
-        await session.Sources.AwaitAsync(objects.Select(it => it.Entry), catalog, cancellation);
+        await session.Sources.AwaitAsync(await ObjectsAsync(), catalog, cancellation);
+
+        // A source that has just got its tables has replaced the views over their topics.
+        catalog = await session.Engine.CatalogAsync(cancellation);
+        var objects = await ObjectsAsync();
 
         // A view that has met a renamed column before the catalog had it must start again first.
-        if (catalog.SourceNames.Count > 0 && objects.Exists(it => it.Entry is { IsContinuous: true, Source: null }))
+        if (catalog.SourceNames.Count > 0 && objects.Exists(it => it is { IsContinuous: true, Source: null }))
             await session.Engine.Supervisor.ReconcileAsync();
-        var visible = objects.Select(it => it.Entry.Name).ToHashSet();
+        var visible = objects.Select(it => it.Name).ToHashSet();
         foreach (var entry in catalog.Entries.Values.Where(it => it.IsContinuous && visible.Contains(it.Name)))
             await AfterInputsAsync(entry);
-        await session.Lifecycle.AwaitMarkersAsync(objects.Select(it => it.Entry), catalog, cancellation);
+        await session.Lifecycle.AwaitMarkersAsync(objects, catalog, cancellation);
         return new SqlResult("FLUSH");
+
+        async Task<List<CatalogEntry>> ObjectsAsync()
+        {
+            var names = (await session.Permissions.ObjectsAsync(cancellation)).Select(it => it.Entry.Name).ToHashSet();
+            return [.. catalog.Entries.Values.Where(it => names.Contains(it.Name) && (only ?? it.Name) == it.Name)];
+        }
 
         async Task AfterInputsAsync(CatalogEntry query)
         {

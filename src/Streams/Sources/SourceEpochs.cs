@@ -176,7 +176,9 @@ internal sealed class SourceEpochs : IDisposable
         {
             var tables = new SourceTables(latest, source.Name, definitions) { AreStored = true };
             problems = tables.Follow().Problems;
-            return tables.Catalog;
+
+            // Whoever has waited for the tables must also find the views that they take over.
+            return tables.Catalog.Adopted(source.Name);
         }, _run.Cancellation);
         foreach (var problem in problems)
             _run.Services.Host.Log($"source {source.Name.As("source")}: {ViewRunner.MessageOf(problem).As("reason")}");
