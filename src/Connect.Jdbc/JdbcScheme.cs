@@ -11,8 +11,6 @@ public sealed class JdbcScheme(string name) : TargetScheme(name == "postgres" ? 
 {
     private const string Postgres = "postgresql", SqlServer = "sqlserver", Redshift = "redshift";
 
-    internal override bool SupportsModes => Name == Postgres;
-
     internal override TargetLimits Limits => Name switch
     {
         Postgres => JdbcLimits.Postgres,
@@ -30,8 +28,6 @@ public sealed class JdbcScheme(string name) : TargetScheme(name == "postgres" ? 
     };
 
     internal override bool IsRelational => true;
-
-    internal override bool AppliesInSessions => Name == Postgres;
 
     internal override bool HasDefinitions => Name == Postgres || IsMySql;
 

@@ -32,7 +32,10 @@ public sealed class MySqlScheme(string name) : SourceScheme(name), IScriptSource
     internal override bool HidesCascades => true;
 
     /// <summary>MariaDB's binlog has only the second in which each statement began.</summary>
-    internal override bool SupportsModes => Name != "mariadb";
+    internal override bool HasCommitTimes => Name != "mariadb";
+
+    /// <summary>Either scheme may lead to MySQL or to MariaDB.</summary>
+    internal override bool MayDifferFrom(TargetScheme target) => true;
 
     internal override bool MayRunWithoutLog => true;
 

@@ -31,9 +31,9 @@ public sealed partial class PostgresScheme() : SourceScheme("postgresql"), IScri
 
     public override bool RetainsLog => true;
 
-    internal override bool SupportsModes => true;
+    internal override bool HasCommitTimes => true;
 
-    internal override bool SupportsPseudonyms => true;
+    internal override bool HasLastingColumnIds => true;
 
     internal override string WithDefinitions(string state, Func<TableDefinition, TableDefinition> change) =>
         TrackedTables.Rewrite(state, change);

@@ -26,6 +26,16 @@ public sealed partial record Compatibility
     /// <summary>Whether saving the rows takes the place of <see cref="CopyStopsAtDroppedPartition"/>.</summary>
     public bool SavesDroppedPartition => IsAtLeast(Release.V07);
 
+    /// <summary>Whether a new reader is refused if a clear column refers to a hidden one, and not only warned.
+    /// </summary>
+    public bool RefusesLeaks => IsAtLeast(Release.V07);
+
+    /// <summary>Whether a table with a pseudonym withholds its new columns until the user decides.</summary>
+    public bool WithholdsNewColumns => IsAtLeast(Release.V07);
+
+    /// <summary>Whether pseudonyms without --pseudonym-key get a key that the pipeline keeps as a secret.</summary>
+    public bool MakesPseudonymKey => IsAtLeast(Release.V07);
+
     /// <summary>Whether a SQL source has the option native_semantics unless its statement turns that off.</summary>
     public bool HasNativeSemantics => IsAtLeast(Release.V07);
 

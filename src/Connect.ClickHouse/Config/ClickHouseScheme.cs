@@ -13,8 +13,10 @@ public sealed class ClickHouseScheme() : TargetScheme("clickhouse")
 
     internal static TargetLimits Declared { get; } = new("ClickHouse")
     {
-        TakesCasts = true,
+        DerivesColumns = true,
         FindsRows = true,
+        ScansRows = true,
+        TakesPrefix = true,
         TakesOrder = true,
         TakesPartitions = true,
         Visibility = "each table's batch at once, with FINAL",
@@ -25,8 +27,6 @@ public sealed class ClickHouseScheme() : TargetScheme("clickhouse")
         MaxDigits = MaxDigits,
         Years = (FirstYear, LastYear),
     };
-
-    internal override bool SupportsModes => true;
 
     internal override TargetLimits Limits => Declared;
 

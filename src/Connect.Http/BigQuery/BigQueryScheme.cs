@@ -8,7 +8,7 @@ public sealed class BigQueryScheme() : TargetScheme("bigquery")
 {
     internal static TargetLimits Declared { get; } = new("BigQuery")
     {
-        TakesCasts = true,
+        DerivesColumns = true,
         Visibility = "each table, once a minute",
         HasCostlyReads = true,
         Swap = "a transaction, or a new table",

@@ -9,7 +9,7 @@ public sealed class SnowflakeScheme() : TargetScheme("snowflake")
 {
     internal static TargetLimits Declared { get; } = new("Snowflake")
     {
-        TakesCasts = true,
+        DerivesColumns = true,
         Visibility = "each table, once a minute, with a warehouse",
         HasCostlyReads = true,
         Swap = "one statement replaces the rows",

@@ -17,7 +17,13 @@ internal static class JdbcLimits
     /// <summary>What a staging table has beyond the columns of its original.</summary>
     private const int StageColumns = 1;
 
-    public static TargetLimits Postgres { get; } = Of("PostgreSQL") with { TakesKeyless = true };
+    public static TargetLimits Postgres { get; } = Of("PostgreSQL") with
+    {
+        TakesKeyless = true,
+        ScansRows = true,
+        AppliesInSessions = true,
+        TakesPrefix = true,
+    };
 
     public static TargetLimits MySql { get; } = Of("MySQL, MariaDB") with { TakesKeyless = true, MaxDigits = 65 };
 

@@ -13,8 +13,10 @@ public sealed class IcebergScheme() : TargetScheme("iceberg")
 
     internal static TargetLimits Declared { get; } = new("Iceberg")
     {
-        TakesCasts = true,
+        DerivesColumns = true,
         FindsRows = true,
+        ScansRows = true,
+        TakesPrefix = true,
         TakesPartitions = true,
         Visibility = "each table, once a minute",
         HasCostlyReads = true,
@@ -22,8 +24,6 @@ public sealed class IcebergScheme() : TargetScheme("iceberg")
         Alters = Alterations.OfColumns | Alterations.FillColumn | Alterations.RenameTable,
         MaxTimeDigits = Columns.ColumnTypes.Timestamp.Scale,
     };
-
-    internal override bool SupportsModes => true;
 
     internal override TargetLimits Limits => Declared;
 

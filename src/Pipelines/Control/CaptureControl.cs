@@ -101,6 +101,8 @@ internal sealed class CaptureControl(IConnectors connectors)
         var tables = await survey.TablesAsync(cancellation);
         var names = await survey.CheckNamesAsync(request, tables, cancellation);
         List<Finding> found = [.. ForSql(names.Concat(tables.SelectMany(survey.Check))), .. url.Warnings];
+        found.AddRange(await new LeakSurvey(survey, new(request)) { Refuses = setup.Defaults.RefusesLeaks }
+            .CheckAsync(tables, request.Accept, cancellation));
         RequireNoError(found);
 
         // A pipeline whose target repeats the source's cascades has accepted them, but views would lack them.

@@ -23,10 +23,10 @@ internal sealed class CastPlan(
     public async Task<List<Finding>> CheckAsync(
         ConnectorConfig capture, List<SurveyedTable> tables, List<SurveyedTable> copied, CancellationToken cancellation)
     {
-        if (pair.Source.HasDefinitions && pair.Target.Limits.TakesCasts)
-            return [.. _after.WithoutEffect(tables.Select(it => it.Whole.Creation?.Table).OfType<TableDefinition>())];
-        if (!pair.HasDefinitions || ((SinkPlugin)connectors.Plugins.Of(sink.Given)).Sink is not ICastTarget target)
-            return _after.Texts.Count == 0 ? [] : [CastRules.NotBetweenProducts];
+        if (!RuleNeeds.Casts.Fits(pair))
+            return [];
+        if (((SinkPlugin)connectors.Plugins.Of(sink.Given)).Sink is not ICastTarget target)
+            return [.. _after.WithoutEffect(SurveyedTable.DefinitionsOf(tables))];
         if (_after.Texts.Count == 0 && (copied.Count == 0 || pair.Source.Name == pair.Target.Name))
             return [];
         await using var source = ((ICapturePlugin)connectors.Plugins.Of(capture.Given))

@@ -66,6 +66,7 @@ internal sealed partial class PipelineChange
         _changes.AddRange(stored.Definition.Rules.Keys.Union(_wanted.Rules.Keys).SelectMany(LinesOf));
         CaptureControl.CheckFilters(_source, _wanted, copied);
         _found.AddRange(CaptureControl.ForSql(await CheckTablesAsync(survey, tables, copied)));
+        _found.AddRange(await new LeakSurvey(survey, new(_wanted)).CheckAsync(tables, _wanted.Accept, cancellation));
         _found.AddRange(await checks.OfChangedAsync(cancellation));
         return WithTables(plan, tables, copied);
 

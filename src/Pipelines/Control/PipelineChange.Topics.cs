@@ -9,13 +9,15 @@ namespace Millrace.Pipelines.Control;
 /// <summary>The change of whether a reader's tables have topics.</summary>
 internal sealed partial class PipelineChange
 {
-    private Compatibility Defaults =>
-        connectors.Plugins.Context.Compatibility.OfObject(stored.Definition.Compatibility);
+    private Compatibility Defaults => DefaultsOf(stored.Definition);
 
     /// <summary>Whether its topics are its own choice, and no policy of all the capture's readers.</summary>
     private bool HasTopicsOnRequest => stored.Definition.Topics is not null || Defaults.WritesTopicsOnRequest;
 
     private bool HasCapturesTopics => stored.Definition.Topics is null && JournalProperties.HasTopics(stored.Capture);
+
+    private Compatibility DefaultsOf(PipelineDefinition definition) =>
+        connectors.Plugins.Context.Compatibility.OfObject(definition.Compatibility);
 
     private void RequireSameTopics()
     {

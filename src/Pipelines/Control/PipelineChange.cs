@@ -7,6 +7,7 @@ using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Released;
 using Millrace.Pipelines.Repairs;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Status;
 
 namespace Millrace.Pipelines.Control;
@@ -57,9 +58,13 @@ internal sealed partial class PipelineChange(
         var hasOtherLogin = await ChangeSourceAsync(capture);
         await ChangeTargetAsync(sink, capture);
         RequireSameNames(sink);
-        var hasOtherRules = await ChangeRulesAsync(capture, sink);
+        var hasOtherRules = await ChangeRulesAsync(capture, sink, hasOtherSelection);
+        var changesTables = hasOtherSelection || hasOtherRules || _hasOtherSource || _hasOtherTarget;
         var plan = new PipelinePlan(stored.Name, Exists: true);
-        if (hasOtherSelection || hasOtherRules || _hasOtherSource || _hasOtherTarget)
+        if ((changesTables || request.ApplySessions > 1) && CheckNeeds(capture, sink) is [_, ..] lacking)
+            return plan with { Findings = lacking.ConvertAll(PipelineFinding.Of) };
+        _found.AddRange(IdleOptions.Of(request, _wanted, Pair));
+        if (changesTables)
             plan = await PlanTablesAsync(plan, capture.ResolveFor(stored.Name), sink.Resolve());
         else if (hasOtherLogin)
             _found.AddRange((await new CaptureChecks(connectors, capture.Resolve()).OfChangedAsync(cancellation))
@@ -78,6 +83,16 @@ internal sealed partial class PipelineChange(
         return plan;
     }
 
+    /// <summary>A table that is left out keeps its rules, which then need nothing.</summary>
+    private List<Finding> CheckNeeds(ConnectorDraft capture, ConnectorDraft sink)
+    {
+        var config = capture.ResolveFor(stored.Name);
+        var selection = new TableSelection(config);
+        var unused = _wanted.Rules.Keys.Where(table => !selection.Includes(_source.ListedNameOf(config, table)));
+        return new TargetChecks(connectors, Pair, sink.Resolve())
+            .CheckNeeds(_wanted with { Rules = _wanted.Rules.RemoveRange(unused) }, config);
+    }
+
     private void RequireSameNames(ConnectorDraft sink)
     {
         if (sink.Changes.ContainsKey(TargetProperties.LowerCaseNames) && !_hasOtherTarget)
@@ -93,7 +108,7 @@ internal sealed partial class PipelineChange(
             TopicOptions.CheckStream(request);
         RequireSameTopics();
         RequireKnownMigrations();
-        _found.AddRange(_wanted.IdleRemovalsOf(request).Concat(IdleAcceptances()));
+        _found.AddRange(IdleAcceptances());
         _wanted = _wanted.With(request);
         if (TenancyOptions.Of(_wanted) != TenancyOptions.Of(stored.Definition))
             throw new ConnectorException($"{Tenancy.Options} cannot change, because they identify the rows of "
@@ -105,7 +120,8 @@ internal sealed partial class PipelineChange(
     private IEnumerable<Finding> IdleAcceptances() =>
         from name in request.Accept.Except(stored.Definition.Accept)
         where !stored.IsOfSql && !stored.Status.Findings.Any(it => it.IsWrong && it.IsNamedBy(name))
-        select new Finding("option_without_effect", $"the pipeline has no wrong result named {name} now",
+            && name.Split(':')[0] != LeakSurvey.Code
+        select new Finding(IdleOptions.Code, $"the pipeline has no wrong result named {name} now",
             "none is needed if you expect it later. Otherwise give the name that the status shows")
         { Severity = Severity.Hint };
 
@@ -118,6 +134,9 @@ internal sealed partial class PipelineChange(
 
     private PipelinePlan WithFindings(PipelinePlan plan)
     {
+        var hasDecided = !PseudonymOptions.AreSame(stored.Definition.DecidedColumns, _wanted.DecidedColumns);
+        var removals = hasDecided ? request with { IncludeColumns = [] } : request;
+        _found.InsertRange(0, stored.Definition.IdleRemovalsOf(removals));
         _changes.InsertRange(0, _wanted.DifferencesFrom(stored.Definition));
         _changes.AddRange(PseudonymOptions.Publications(stored.Definition, _wanted));
         return plan with { Findings = _found.ConvertAll(PipelineFinding.Of), Changes = _changes };
@@ -228,9 +247,19 @@ internal sealed partial class PipelineChange(
     }
 
     /// <summary>Only the sink has the rules, and its next session orders the copies.</summary>
-    private async Task<bool> ChangeRulesAsync(ConnectorDraft capture, ConnectorDraft sink)
+    private async Task<bool> ChangeRulesAsync(ConnectorDraft capture, ConnectorDraft sink, bool hasOtherSelection)
     {
         var changes = await TakeRulesAsync(capture);
+        var (former, defaults) = (new PseudonymRules(stored.Definition), DefaultsOf(_wanted));
+        if (changes || hasOtherSelection || request.IncludeColumns.Count > 0 || defaults != Defaults)
+        {
+            var tables = _wanted.Pseudonym is [] ? []
+                : await new SourceSurvey(connectors.Plugins, capture.ResolveFor(stored.Name)).TablesAsync(cancellation);
+            _wanted = NewColumns.Decide(_wanted, former, request, defaults, SurveyedTable.DefinitionsOf(tables));
+            changes |= !PseudonymOptions.AreSame(former.Decided, _wanted.DecidedColumns);
+        }
+        if (RuleNeeds.Pseudonyms.Fits(Pair))
+            sink.Set(PseudonymKey.ChangeOf(former, new(_wanted), sink.Properties, defaults));
         if (changes)
             sink.Set([new(PipelineDefinition.Property, _wanted.Encode())]);
         sink.Set(TargetProperties.OfNames(sink.Properties, _wanted.Rules.Values));
@@ -278,13 +307,14 @@ internal sealed partial class PipelineChange(
         _found.AddRange(pseudonyms.Check(tables, written: tables.Except(added)));
         var copied = added.Union(tables.Where(it => _hasOtherSource || HasOtherColumns(it) || rules.Changes(it)))
             .Union(tables.Where(casts.Changes)).Union(tables.Where(pseudonyms.Changes)).ToList();
-        _changes.AddRange(rules.Lines());
+        _changes.AddRange([.. rules.Lines(), .. pseudonyms.Publications(tables)]);
         _found.AddRange(rules.Check(tables, copied));
         var written = tables.Except(added).Where(_ => request.Mode.Count > 0).Select(it => it.Names.FullName);
-        _found.AddRange(new ModePlan(connectors, Pair, sink, stored.Definition.Rules).Check(capture, tables, written));
+        _found.AddRange(new ModePlan(sink, stored.Definition.Rules).Check(tables, written));
         _found.AddRange(await casts.CheckAsync(capture, tables, copied, cancellation));
-        var store = new StorePlan(connectors, Pair, sink, _wanted);
-        _found.AddRange(store.Check(capture, tables));
+        _found.AddRange(await new LeakSurvey(survey, new(_wanted)).CheckAsync(tables, _wanted.Accept, cancellation));
+        var store = new StorePlan(Pair, sink, _wanted);
+        _found.AddRange([.. store.Check(tables), .. IdleOptions.Of(request, tables)]);
         _found.AddRange(store.CheckRecast(stored.Definition, tables.Except(added), pseudonyms.IsStopped));
         _found.AddRange(store.CheckWritten(stored.Definition, tables.Except(added)));
         if (request.MoveRules.Count == 0)
@@ -373,6 +403,7 @@ internal sealed partial class PipelineChange(
         var checks = new CaptureChecks(connectors, capture)
         {
             IgnoresCascades = _wanted.IgnoreCascades == true,
+            MayFollowCascades = RuleNeeds.Cascades.Fits(Pair),
             LacksKey = !Pair.ChecksKeyless && all.Exists(table => !table.HasKey),
         };
         var found = await checks.OfChangedAsync(cancellation);

@@ -155,6 +155,11 @@ internal sealed class PipelineRemoval(IConnectors connectors)
         var own = sink is null || capture is null ? null : OwnTopics.Of(pipeline, sink.Given, capture.Given);
         var written = own is null ? [] : await WrittenByAsync(pipeline, capture!);
         PipelineException.ThrowIf(await connectors.DeleteAsync(pipeline, dropSlot: false, version));
+        if (sink?.Given.ContainsKey(PipelineSettings.OwnKeyProperty) == true)
+        {
+            Warnings.Add("the key of its pseudonyms is deleted too, so no other pipeline can make the same ones");
+            _advice++;
+        }
         if (sink is not null)
             await PipelineGroup.DeleteAsync(sink, connectors.BootstrapServers);
         if (sink is not null && capture is not null && own is not null)

@@ -12,6 +12,7 @@ using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Released;
 using Millrace.Pipelines.Rules.Casts.Syntax;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 
@@ -112,6 +113,7 @@ internal sealed partial class PipelineSetup(
             opposite.RequireNoCircle(request, tables);
         var sink = WithRules(SinkOf(session, prefix, tables), definition, tables, checkpoint: null);
         PipelineException.ThrowIf(connectors.Authorize(sink));
+        _ = CheckNeeds(sink, capture); // The target's checks rely on rules that the pair can have.
         var (schema, checkpoint) = await PlanTargetAsync(sink, capture, tables);
         if (checkpoint is not null)
             await Identities.RequireOwnAsync(checkpoint, name, definition.Source, capture);
@@ -122,6 +124,7 @@ internal sealed partial class PipelineSetup(
         if (checkpoint is null)
             _found.AddRange(definition.IdleRemovalsOf(request));
         sink = WithRules(sink, definition, tables, checkpoint);
+        sink = sink.With(PseudonymKey.ChangeOf(PseudonymRules.None, PseudonymRules.Of(sink), sink, Captures.Defaults));
         await CheckRulesAsync(sink, capture, tables, checkpoint);
         await CheckCaptureAsync(capture, tables, schema, choice, continues: checkpoint is not null);
         if (own is not null)
@@ -154,15 +157,34 @@ internal sealed partial class PipelineSetup(
     private async Task CheckRulesAsync(
         Dictionary<string, string> sink, ConnectorConfig capture, List<SurveyedTable> tables, Checkpoint? checkpoint)
     {
-        _found.AddRange(new RulePlan(connectors, Pair, connectors.Resolve(sink).Config, stored: [])
-            .Check(tables, copied: tables));
-        _found.AddRange(CheckModes(sink, capture, tables, checkpoint));
-        _found.AddRange(CheckPseudonyms(connectors.Resolve(sink).Config, capture, tables, checkpoint));
-        _found.AddRange(await new CastPlan(connectors, Pair, connectors.Resolve(sink).Config, stored: [])
+        var (config, wanted) = (connectors.Resolve(sink).Config, PipelineDefinition.Of(sink, capture.Given));
+        var lacking = CheckNeeds(sink, capture);
+        _found.AddRange(lacking);
+        if (lacking.Count > 0)
+            return;
+        var kept = checkpoint is null ? new() : Core.TargetState.Parse(checkpoint.State);
+        var pseudonyms = new PseudonymPlan(Pair.Source, capture, config, stored: new PipelineRequest())
+        {
+            IsStopped = checkpoint is not null,
+        };
+        _found.AddRange(new RulePlan(connectors, Pair, config, stored: []).Check(tables, copied: tables));
+        _found.AddRange(new ModePlan(config, kept.Rules).Check(tables, kept.Tables.Keys.Where(kept.Follows)));
+        _found.AddRange([.. pseudonyms.CheckLost(checkpoint), .. pseudonyms.Check(tables, written: [])]);
+        _found.AddRange(await new CastPlan(connectors, Pair, config, stored: [])
             .CheckAsync(capture, tables, copied: checkpoint is null ? tables : [], cancellation));
-        _found.AddRange(CheckStore(sink, capture, tables));
+        _found.AddRange(new StorePlan(Pair, config, wanted).Check(tables));
+        var leaks = new LeakSurvey(new SourceSurvey(connectors.Plugins, capture), new(wanted))
+        {
+            Refuses = Captures.Defaults.RefusesLeaks && checkpoint is null,
+        };
+        _found.AddRange(await leaks.CheckAsync(tables, wanted.Accept, cancellation));
+        _found.AddRange([.. IdleOptions.Of(request, wanted, Pair), .. IdleOptions.Of(request, tables)]);
         _found.AddRange(new RuleOptions(request).KeptOf(PipelineDefinition.RulesOf(sink).Values));
     }
+
+    private List<Finding> CheckNeeds(Dictionary<string, string> sink, ConnectorConfig capture) =>
+        new TargetChecks(connectors, Pair, connectors.Resolve(sink).Config)
+            .CheckNeeds(PipelineDefinition.Of(sink, capture.Given), capture);
 
     /// <summary>A pipeline counts as unhealthy until it has a report, which the caller's next request must not see.
     /// </summary>
@@ -263,33 +285,17 @@ internal sealed partial class PipelineSetup(
         return sink.With(Pair.OfPolicies(request).Given());
     }
 
-    /// <summary>Adds the definition. A target whose pipeline was lost keeps its row filters and names.</summary>
+    /// <summary>Adds the definition. A target whose pipeline was lost keeps its rules and withheld columns.</summary>
     private Dictionary<string, string> WithRules(Dictionary<string, string> sink, PipelineDefinition definition,
         List<SurveyedTable> tables, Checkpoint? checkpoint)
     {
         var kept = checkpoint is null ? new() : Core.TargetState.Parse(checkpoint.State);
         var rules = new RuleOptions(request).Apply(kept.Rules, tables.Select(table => table.Names));
         var casts = CastRules.Merge(kept.Casts ?? [], request.Cast);
-        return sink.With(TargetProperties.OfDefinition(definition with { Rules = rules, Cast = casts }))
-            .With(TargetProperties.OfNames(sink, rules.Values));
-    }
-
-    private IEnumerable<Finding> CheckModes(
-        Dictionary<string, string> sink, ConnectorConfig capture, List<SurveyedTable> tables, Checkpoint? checkpoint)
-    {
-        var kept = checkpoint is null ? new() : Core.TargetState.Parse(checkpoint.State);
-        return new ModePlan(connectors, Pair, connectors.Resolve(sink).Config, kept.Rules)
-            .Check(capture, tables, kept.Tables.Keys.Where(kept.Follows));
-    }
-
-    private List<Finding> CheckPseudonyms(
-        ConnectorConfig sink, ConnectorConfig capture, List<SurveyedTable> tables, Checkpoint? checkpoint)
-    {
-        var plan = new PseudonymPlan(Pair.Source, capture, sink, stored: new PipelineRequest())
-        {
-            IsStopped = checkpoint is not null,
-        };
-        return [.. plan.CheckLost(checkpoint), .. plan.Check(tables, written: [])];
+        definition = definition with { Rules = rules, Cast = casts, DecidedColumns = kept.Pseudonyms?.Decided };
+        definition = NewColumns.Decide(
+            definition, PseudonymRules.None, request, Captures.Defaults, SurveyedTable.DefinitionsOf(tables));
+        return sink.With(TargetProperties.OfDefinition(definition)).With(TargetProperties.OfNames(sink, rules.Values));
     }
 
     private async Task<PipelineDefinition> DefineAsync(ConnectorConfig capture) => new PipelineDefinition(
@@ -322,11 +328,6 @@ internal sealed partial class PipelineSetup(
         return (schema, checkpoint);
     }
 
-    private List<Finding> CheckStore(
-        Dictionary<string, string> sink, ConnectorConfig capture, List<SurveyedTable> tables) =>
-        new StorePlan(connectors, Pair, connectors.Resolve(sink).Config, PipelineDefinition.Of(sink, capture.Given))
-            .Check(capture, tables);
-
     /// <summary>A new capture's checks have found the same topics if it has the stream's name.</summary>
     private async Task CheckOwnTopicsAsync(ConnectorConfig writer)
     {
@@ -342,7 +343,7 @@ internal sealed partial class PipelineSetup(
         var checks = new CaptureChecks(connectors, capture)
         {
             IgnoresCascades = request.IgnoreCascades == true,
-            MayFollowCascades = Pair.FindsRows,
+            MayFollowCascades = RuleNeeds.Cascades.Fits(Pair),
             LacksKey = !Pair.ChecksKeyless && tables.Exists(table => !table.HasKey),
         };
         var found = await checks.OfAsync(choice, cancellation);

@@ -1,7 +1,6 @@
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
-using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Rules;
@@ -37,43 +36,59 @@ internal sealed class PseudonymPlan(
         if (string.Join(' ', lost) is [_, ..] options)
             yield return new Finding(Impossible,
                 "the target was written with further rules, without which it would get clear values", $"add {options}");
+        if (written.Key is { } key && _after is { NeedsKey: true, Options.PseudonymKey: null })
+            yield return new Finding(Impossible, $"the target's pseudonyms were made with {key}, which this pipeline "
+                + "lacks", key == PseudonymKey.Own ? PseudonymKey.Recover : $"add --pseudonym-key '{key}'");
+    }
+
+    /// <summary>A plan's line about the withheld columns that the change publishes.</summary>
+    public IEnumerable<string> Publications(List<SurveyedTable> tables)
+    {
+        var names = ColumnsWhere(tables, (table, it) => _before.Withholds(table, it) && !_after.Hides(table, it));
+        if (names.Count > 0)
+            yield return $"this publishes the clear values of {NameList.Of(names)}, also those of existing rows";
     }
 
     /// <param name="written">The tables that the target has already.</param>
-    /// <exception cref="ConnectorException">The source, the key or a row filter does not fit the rules.</exception>
+    /// <exception cref="ConnectorException">The key or a row filter does not fit the rules.</exception>
     public List<Finding> Check(List<SurveyedTable> tables, IEnumerable<SurveyedTable> written)
     {
         var rules = new TableRules(source, sink.Given);
         List<Finding> found = [.. CheckNames(tables), .. CheckLocks(tables)];
-        foreach (var table in written.Where(Changes).Select(it => it.Names.FullName))
+        foreach (var table in written.Where(Changes).Where(ReplacesValues).Select(it => it.Names.FullName))
             found.Add(rules.ModeOf(table) is null ? OfEarlierValues(table) : new Finding(Impossible,
                 $"table {table} has a mode or is shared, so it could keep the values of its former rules",
                 "leave the table out with --exclude, "
                 + (rules.SharesTables ? "delete this source's rows" : "drop it")
                 + " in the target, and then give --include with the rules"));
         if (!_after.NeedsKey && _after.Options.PseudonymKey != _before.Options.PseudonymKey)
-            found.Add(Hint("option_without_effect", "no rule uses --pseudonym-key", "give a --pseudonym with hmac"));
+            found.Add(Hint(IdleOptions.Code, "no rule uses --pseudonym-key", "give a --pseudonym with hmac"));
         if (_after.IsEmpty)
             return found;
-        if (!source.SupportsPseudonyms || !SinkPipeline.OnlyRoutes(capture))
-            throw new ConnectorException("--pseudonym and --allow-columns are not possible for "
-                + (source.SupportsPseudonyms ? "a capture with transforms" : $"the source {source.Name}://"),
-                "hide the columns with --mask or --exclude-columns, or write a view with hmac() to the target");
         _ = PseudonymKey.Of(_after, sink.Given);
         foreach (var table in tables.Where(Changes).Union(tables.Except(written)).Where(it => it.Obstacle is null))
             _ = rules.ConditionOf(_after.Apply(table.Published));
         found.AddRange(tables.Where(it => it.Obstacle is null).SelectMany(it => _after.ObstaclesOf(it.Published))
             .Select(problem => new Finding(Impossible, problem, PseudonymLimits.Fix)));
-        var excluded = tables
-            .SelectMany(table => table.Columns.Where(it => _after.Excludes(table.Names.FullName, it.Name))
-            .Select(it => $"{table.Listed}.{it.Name}")).ToList();
+        var excluded = _after.Decided is null ? ColumnsWhere(tables, _after.Excludes) : [];
         if (excluded.Count > 0)
             found.Add(Hint("columns_excluded", $"--allow-columns excludes {NameList.Of(excluded)}", "none is needed"));
+        if (_after.NeedsKey && !_before.NeedsKey && _after.Options.PseudonymKey is null)
+            found.Add(Hint("pseudonym_key_kept", "Millrace keeps the key of the pseudonyms with the pipeline, so no "
+                + "other pipeline can make the same ones", "none is needed. To use your own, give --pseudonym-key"));
         if (capture[JournalProperties.WritesTopics] || capture[JournalProperties.Streams].Count > 0)
             found.Add(Hint("column_in_topics", "only the target has the rules, so the tables' topics have clear values",
                 "give --no-topics, or restrict who may read the topics"));
         return found;
     }
+
+    private static List<string> ColumnsWhere(List<SurveyedTable> tables, Func<string, string, bool> selects) =>
+    [
+        .. from table in tables
+           from column in table.Columns
+           where selects(table.Names.FullName, column.Name)
+           select $"{table.Listed}.{column.Name}",
+    ];
 
     private static Finding Hint(string code, string problem, string fix) =>
         new(code, problem, fix) { Severity = Severity.Hint };
@@ -81,6 +96,10 @@ internal sealed class PseudonymPlan(
     private static Finding OfEarlierValues(string table) => Hint(Core.WrittenPseudonyms.EarlierValues,
         $"the target has the earlier values of {table} until it is copied again. Rows and columns that the target "
         + "keeps, its old snapshots and its backups have them even then", "to be certain, copy to an empty target");
+
+    /// <summary>The target has no earlier value of a column that was withheld.</summary>
+    private bool ReplacesValues(SurveyedTable table) =>
+        ColumnsWhere([table], (name, column) => Changes(name, column) && !_before.Withholds(name, column)).Count > 0;
 
     private bool Changes(string table, string column) =>
         _before.ActionOf(table, column) != _after.ActionOf(table, column)

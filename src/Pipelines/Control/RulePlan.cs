@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
-using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Rules;
 using Millrace.Schemas.Tables;
@@ -32,15 +31,10 @@ internal sealed class RulePlan(
         stored.Keys.Union(_rules.All.Keys).Order(StringComparer.Ordinal).SelectMany(LinesOf);
 
     /// <param name="copied">Only their filters must fit, so that several can be repaired one by one.</param>
-    /// <exception cref="ConnectorException">A filter does not fit its table, the source or the target.</exception>
+    /// <exception cref="ConnectorException">A filter does not fit its table.</exception>
     public List<Finding> Check(List<SurveyedTable> tables, List<SurveyedTable> copied)
     {
-        var filtered = copied.FindAll(table => _rules.ConditionOf(table.Published) is not null);
-        if (filtered is [var first, ..] && !pair.Target.Limits.FiltersHistory
-            && !((SinkPlugin)connectors.Plugins.Of(sink.Given)).Sink.IsKeyed(sink))
-            throw new ConnectorException($"the rows of {first.Listed} cannot be filtered: this target appends changes, "
-                + "and cannot remove a row that leaves the filter", "remove --where");
-
+        copied.ForEach(table => _rules.ConditionOf(table.Published));
         var defined = tables.Select(table => table.Published.Creation?.Table).OfType<TableDefinition>().ToList();
         var hasTenancy = Tenancy.Of(sink.Given) != Tenancy.None;
         var places = tables.ToLookup(table => PlaceOf(table, _rules.All), table => table.Names);

@@ -32,8 +32,13 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
         new(plugins, capture)
         {
             TakesKeyless = pair.TakesKeyless,
-            HasRowIds = pair.FindsRows ? options.RowIds == true : null,
+            HasRowIds = RuleNeeds.RowIds.Fits(pair) && options.SourceName is null ? options.RowIds == true : null,
         };
+
+    /// <summary>The survey of other tables of the source.</summary>
+    /// <param name="tables">Their names in a list.</param>
+    public SourceSurvey Of(IEnumerable<string> tables) =>
+        new(plugins, Changed(new() { [TableSelection.PropertyOf(_scheme)] = TableSelection.OfTables(tables, []) }));
 
     /// <summary>The selected tables with all their columns, also the masked and excluded ones.</summary>
     public async Task<List<SurveyedTable>> TablesAsync(CancellationToken cancellation)

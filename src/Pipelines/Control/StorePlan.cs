@@ -1,8 +1,6 @@
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
-using Millrace.Connect.Runtime;
-using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Rules;
 using Millrace.Pipelines.Rules.Cascades;
@@ -16,10 +14,9 @@ using Millrace.Schemas.Types;
 namespace Millrace.Pipelines.Control;
 
 /// <summary>Checks the casts, row ids, cascades and layouts of an analytic target before anything changes.</summary>
-internal sealed class StorePlan(
-    IConnectors connectors, TargetProperties pair, ConnectorConfig sink, PipelineDefinition wanted)
+internal sealed class StorePlan(TargetProperties pair, ConnectorConfig sink, PipelineDefinition wanted)
 {
-    private const string Impossible = "option_not_possible";
+    private const string Impossible = RuleNeeds.Impossible;
 
     private readonly TableRules _rules = new(pair.Source, sink.Given);
     private readonly PseudonymRules _pseudonyms = new(wanted);
@@ -43,7 +40,7 @@ internal sealed class StorePlan(
     /// <param name="isStopped">The stored casts may then be the ones that do not fit the target.</param>
     public IEnumerable<Finding> CheckRecast(PipelineOptions stored, IEnumerable<SurveyedTable> written, bool isStopped)
     {
-        if (!pair.Target.Limits.TakesCasts || stored.Cast.SequenceEqual(wanted.Cast))
+        if (!pair.Target.Limits.DerivesColumns || stored.Cast.SequenceEqual(wanted.Cast))
             yield break;
         var before = new CastRules(stored.Cast);
         var after = new CastRules(wanted.Cast);
@@ -60,31 +57,19 @@ internal sealed class StorePlan(
         }
     }
 
-    public List<Finding> Check(ConnectorConfig capture, List<SurveyedTable> tables)
+    public List<Finding> Check(List<SurveyedTable> tables)
     {
-        var limits = pair.Target.Limits;
-        var casts = new CastRules(limits.TakesCasts ? wanted.Cast : []);
+        var casts = new CastRules(pair.Target.Limits.DerivesColumns ? wanted.Cast : []);
         List<string> layouts = [.. wanted.OrderBy, .. wanted.PartitionBy];
         if (casts.Texts.Count + layouts.Count == 0 && wanted is { RowIds: not true, FollowCascades: not true })
             return [];
-        if (wanted.OrderBy.Count > 0 && !limits.TakesOrder)
-            return [new(Impossible, "--order-by has no effect in this target", "remove the option")];
-        if (wanted.PartitionBy.Count > 0 && !limits.TakesPartitions)
-            return [new(Impossible, "--partition-by has no effect in this target", "remove the option")];
-        var hasPlainRows = pair.Source.HasDefinitions && SinkPipeline.OnlyRoutes(sink)
-            && SinkPipeline.OnlyRoutes(capture) && !sink.ToleratesErrors;
-        if (!hasPlainRows || !((SinkPlugin)connectors.Plugins.Of(sink.Given)).Sink.IsKeyed(sink))
-        {
-            return [new(Impossible, "casts, row ids, cascades, orders and partitions need a source with definitions, "
-                + "and a keyed target without transforms or errors.tolerance", "remove those options")];
-        }
         var selected = tables.Select(table => table.Names.FullName).ToHashSet();
         return
         [
             .. tables.SelectMany(table => Check(_pseudonyms.Apply(table.Published), casts, selected)),
             .. from item in layouts
                where !tables.Exists(table => StoreLayout.Selects(item, table.Names))
-               select new Finding("option_without_effect", $"'{item}' names no copied table",
+               select new Finding(IdleOptions.Code, $"'{item}' names no copied table",
                    "correct it, unless it is for a later table")
                { Severity = Severity.Hint },
         ];

@@ -36,6 +36,10 @@ internal sealed record SurveyedTable(DescribedTable Whole, DescribedTable Publis
         }
     }
 
+    /// <summary>The definitions as the database has them.</summary>
+    public static List<TableDefinition> DefinitionsOf(IEnumerable<SurveyedTable> tables) =>
+        [.. tables.Select(table => table.Whole.Creation?.Table).OfType<TableDefinition>()];
+
     public bool HasOtherColumns(TableSelection before, TableSelection after) => Columns.Any(column =>
         before.Masks(Listed, column.Name) != after.Masks(Listed, column.Name)
         || before.Omits(Listed, column.Name) != after.Omits(Listed, column.Name));

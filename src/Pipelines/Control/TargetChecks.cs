@@ -28,6 +28,11 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
             .Select(it => it with { Cure = InUsersTerms(it.Cure) }),
     ];
 
+    /// <inheritdoc cref="RuleNeeds.Check"/>
+    public List<Finding> CheckNeeds(PipelineDefinition wanted, ConnectorConfig capture) => RuleNeeds.Check(wanted, pair,
+        new(_plugin.Sink.IsKeyed(sink), SinkPipeline.OnlyRoutes(capture),
+            SinkKeepsRows: SinkPipeline.OnlyRoutes(sink) && !sink.ToleratesErrors));
+
     /// <summary>What the target itself has stored under the sink's name; null if nothing.</summary>
     public async Task<Checkpoint?> CheckpointAsync(CancellationToken cancellation) =>
         _plugin.Sink is ITargetFactory target ? await target.ReadCheckpointAsync(sink, cancellation) : null;

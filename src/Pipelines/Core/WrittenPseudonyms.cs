@@ -14,6 +14,9 @@ internal sealed record WrittenPseudonyms(IReadOnlyList<string> Rules, IReadOnlyL
     /// <summary>A keyed hash of a constant, which shows that the key has changed.</summary>
     public string? KeyCheck { get; init; }
 
+    /// <summary>The columns that are not withheld, by their tables; null if new columns are published.</summary>
+    public IReadOnlyDictionary<string, string[]>? Decided { get; init; }
+
     /// <summary>The names and ids of the tables with hidden columns, which show a rename even after a gap.</summary>
     public IReadOnlyList<TableDefinition>? Tables { get; init; }
 }

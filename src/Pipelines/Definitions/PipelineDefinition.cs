@@ -35,6 +35,12 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
     /// </summary>
     public string? Topics { get; init; }
 
+    /// <summary>
+    /// For each table with a pseudonym, the columns that it had then and those that the user has published since. Its
+    /// other columns are withheld. Null if new columns are published, or an allow list decides.
+    /// </summary>
+    public IReadOnlyDictionary<string, string[]>? DecidedColumns { get; init; }
+
     public static ImmutableDictionary<string, TableRule> RulesOf(IReadOnlyDictionary<string, string> sink) =>
         sink.TryGetValue(Property, out var json) ? Parse(json).Rules : [];
 

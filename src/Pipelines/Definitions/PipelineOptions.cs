@@ -43,9 +43,9 @@ public abstract record PipelineOptions
         Subject = OptionSubject.Privacy)]
     public IReadOnlyList<string> Pseudonym { get; init; } = [];
 
-    [Option(4, "The key of hmac and shift, as ${file:PATH} or ${env:NAME} on the server.", Value = "REFERENCE",
-        Kind = OptionKind.Text, HasDefault = false, SinkProperty = PipelineSettings.PseudonymKeyProperty,
-        Subject = OptionSubject.Privacy)]
+    [Option(4, "The key of hmac and shift, as ${file:PATH} or ${env:NAME} on the server. With compatibility 0.7, "
+        + "Millrace otherwise makes one.", Value = "REFERENCE", Kind = OptionKind.Text, HasDefault = false,
+        SinkProperty = PipelineSettings.PseudonymKeyProperty, Subject = OptionSubject.Privacy)]
     public string? PseudonymKey { get; init; }
 
     [Option(4, "Give the target only these columns and those with a pseudonym. New columns are excluded.",

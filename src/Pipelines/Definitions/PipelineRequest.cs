@@ -45,7 +45,7 @@ public sealed record PipelineRequest(string? Source = null, string? Target = nul
         Subject = OptionSubject.Privacy)]
     public IReadOnlyList<string> Unlock { get; init; } = [];
 
-    [Option(31, "Take these names out of --exclude-columns.",
+    [Option(31, "Take these names out of --exclude-columns, or publish new columns that are withheld.",
         Value = ColumnList, Removes = nameof(ExcludeColumns), InSql = true, Subject = OptionSubject.Selection)]
     public IReadOnlyList<string> IncludeColumns { get; init; } = [];
 

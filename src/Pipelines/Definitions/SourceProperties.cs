@@ -42,9 +42,8 @@ internal static class SourceProperties
     /// <exception cref="ConnectorException">The source cannot hide columns.</exception>
     public static Dictionary<string, string> OfSelection(SourceScheme scheme, PipelineOptions options)
     {
-        if (scheme.HasDocuments && options.Mask.Count + options.ExcludeColumns.Count > 0)
-            throw new ConnectorException("the fields of documents cannot be masked or left out",
-                "leave the collection out with --exclude, or create a source with field.exclude.list");
+        if (options.Mask.Count + options.ExcludeColumns.Count > 0)
+            RuleNeeds.Masks.Require(scheme);
         return new()
         {
             [TableSelection.PropertyOf(scheme)] = TableSelection.OfTables(options.Tables, options.Exclude),

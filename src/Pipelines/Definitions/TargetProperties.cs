@@ -39,11 +39,8 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
 
     public bool TakesKeyless => Source.HasDefinitions && Target.Limits.TakesKeyless;
 
-    /// <summary>Whether --row-ids and --follow-cascades can search the target.</summary>
-    public bool FindsRows => Source.HasDefinitions && Target.Limits.FindsRows;
-
     /// <summary>Whether a table without a key still needs the source's check of its replica identity.</summary>
-    public bool ChecksKeyless => HasDefinitions || IsStream || FindsRows;
+    public bool ChecksKeyless => HasDefinitions || IsStream || RuleNeeds.RowIds.Fits(this);
 
     public bool AppliesCascades => Source.HidesCascades && Target.HasDefinitions;
 
@@ -131,24 +128,19 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
     /// <exception cref="ConnectorException">A policy has no effect between these products.</exception>
     public Dictionary<string, string?> OfPolicies(PipelineOptions options)
     {
-        TenancyOptions.Check(options, this);
         if (options.AllowDrops == true && !Target.IsRelational && !DropsInStore)
             throw new ConnectorException(
                 "--allow-drops has no effect: this source does not give its tables' definitions", "remove the option");
         if (options.KeepDropped == true && !DropsInStore)
-            throw new ConnectorException("--keep-dropped has no effect between these products", "remove the option");
+            throw new ConnectorException(
+                "--keep-dropped needs a source with documents, or one with table definitions and a target that is not "
+                + "relational", "remove the option");
         CheckDropPolicy("--on-drop-table", options.OnDropTable);
         CheckDropPolicy("--on-drop-column", options.OnDropColumn);
         CheckDropPolicy("--on-drop-partition", options.OnDropPartition);
-        if (options.RowIds == true && !FindsRows)
-            throw new ConnectorException("--row-ids has no effect between these products", "remove the option");
-        if (options.FollowCascades == true && !(FindsRows && Source.HidesCascades))
-            throw new ConnectorException("--follow-cascades has no effect between these products", "remove the option");
         if (options.LowerCaseNames == true && !CanLowerNames)
             throw new ConnectorException("--lower-case-names needs a relational target that gets translated tables",
                 "remove the option, and name single tables with --rename");
-        if (options.ApplySessions > 1 && !(FollowsMigrations && Target.AppliesInSessions))
-            throw new ConnectorException("--apply-sessions has no effect between these products", "remove the option");
         if (options.AllowSourceCode is not null && !RunsSourceCode)
             throw new ConnectorException(
                 "--allow-source-code has no effect: this target gets no code from this source", "remove the option");
@@ -165,7 +157,7 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
             policies[DropsEnabled] = PropertyLists.Unless(options.AllowDrops, standard: false);
         policies[PipelineSettings.KeepProperty] ??= options.AllowDrops == true ? "" : null;
         // A node of release 0.5.0 would ignore these options, but it refuses the property.
-        if (Target.Limits.TakesCasts && options.Cast.Count + options.OrderBy.Count + options.PartitionBy.Count > 0)
+        if (Target.Limits.DerivesColumns && options.Cast.Count + options.OrderBy.Count + options.PartitionBy.Count > 0)
             policies["pipeline.shapes"] = "true";
         policies[CodeEnabled] = PropertyLists.Unless(options.AllowSourceCode, standard: null);
         return policies;

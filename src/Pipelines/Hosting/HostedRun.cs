@@ -59,6 +59,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     public IReadOnlyList<RepairRequest> Repairs() =>
         host.Connectors.Properties(capture) is { } properties ? RepairRequest.AllOf(properties) : [];
 
+    private HiddenValueWatch HiddenValues => field ??= new(host.Connectors, name, capture, Progress);
+
     /// <summary>Null while it does not run.</summary>
     public ITargetNotes? Notes => Volatile.Read(ref _state)?.NotesOf(name);
 
@@ -78,7 +80,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         }, policy, Progress);
         if (name == capture)
             host.CopyPartners.AddTopics(capture, Progress);
-        await Task.WhenAll(run.RunAsync(cancellation), KeepStoredAsync(cancellation))
+        var watching = HiddenValues.RunAsync(policy.Pipeline, cancellation);
+        await Task.WhenAll(run.RunAsync(cancellation), KeepStoredAsync(cancellation), watching)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         host.CopyPartners.RemoveTopics(capture, Progress);
         await TryStoreAsync();
@@ -130,7 +133,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         var database = ((ICapturePlugin)plugins.Of(source.Given)).CopySourceOf(source, context.Log);
         Target = await (writesTopics ? TopicsTarget.OpenAsync(plugins, context, own, cancellation)
             : (Sql?.Open ?? OpenSinkAsync)(context, cancellation));
-        var journal = JournalOf(source);
+        var journal = HiddenValues.Watch(JournalOf(source), source, pseudonyms.Rules);
         var scheme = plugins.SourceOf(source);
         var rules = new TableRules(scheme, Sql?.Source.AsSink() ?? config.Given);
         Target = WithRules(Target, rules, database, context);
@@ -138,7 +141,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         var ruled = rules.All.IsEmpty ? Target : new RuledTarget(Target, rules, context);
         return new RunParts(journal, database, pseudonyms.Before(ruled, scheme))
         {
-            UnderPseudonyms = new PseudonymChange(pseudonyms, database, rules, context).OrderAsync,
+            UnderPseudonyms = new PseudonymChange(pseudonyms.Rules, database, rules, context).OrderAsync,
             Cutover = mark,
             Kept = kept,
             Sharing = isPipeline ? host.CopyPartners.OfTarget(source, database)
@@ -227,7 +230,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         if (rules.HasModes)
             target = Target = new ModeTarget(store, rules.ModeOf, sink, context);
         if (store.Abilities.KeepsHistory || context.Source?.HasDefinitions != true
-            || LimitsOf(context.Config) is not { TakesCasts: true } limits)
+            || LimitsOf(context.Config) is not { DerivesColumns: true } limits)
             return target;
         return new StoreSession(store, sink, database, context) { Rules = rules }.Around(target, limits);
     }

@@ -31,6 +31,8 @@ public sealed partial class TableSelection(IReadOnlyDictionary<string, string> s
     {
     }
 
+    internal bool HidesColumns => _masks.Count + _omitted.Count > 0;
+
     public bool Includes(string table) => _tables.Any(pattern => pattern.IsMatch(table));
 
     /// <summary>Whether --tables has a table's own name, and not only a pattern for it.</summary>

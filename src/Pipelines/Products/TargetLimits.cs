@@ -30,11 +30,20 @@ internal sealed record TargetLimits(string Product)
     /// <summary>Whether it finds a row without a key by its values, if the source gives definitions.</summary>
     public bool TakesKeyless { get; init; }
 
-    /// <summary>Whether casts are applied to the events from which it derives its columns.</summary>
-    public bool TakesCasts { get; init; }
+    /// <summary>Whether it derives its columns from the types of its events, and not from definitions.</summary>
+    public bool DerivesColumns { get; init; }
 
-    /// <summary>Whether its reader finds rows by any columns, which row ids and cascades need.</summary>
+    /// <summary>Whether its reader finds rows by any columns.</summary>
     public bool FindsRows { get; init; }
+
+    /// <summary>Whether its reader scans a table's rows, which may be versions of one key.</summary>
+    public bool ScansRows { get; init; }
+
+    /// <summary>Whether several of its sessions can write a backlog, and commit in the source's order.</summary>
+    public bool AppliesInSessions { get; init; }
+
+    /// <summary>Whether the names of its tables follow --table-prefix.</summary>
+    public bool TakesPrefix { get; init; }
 
     /// <summary>Whether its new tables follow --order-by.</summary>
     public bool TakesOrder { get; init; }

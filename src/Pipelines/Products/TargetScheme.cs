@@ -12,12 +12,6 @@ public abstract class TargetScheme(string name) : UrlScheme(name)
     /// <summary>Whether it has tables that follow migrations.</summary>
     internal virtual bool IsRelational => false;
 
-    /// <summary>Whether several of its sessions can write a backlog.</summary>
-    internal virtual bool AppliesInSessions => false;
-
-    /// <summary>Whether it keeps soft deletes and histories. Its reader must then be able to scan rows.</summary>
-    internal virtual bool SupportsModes => false;
-
     internal abstract TargetLimits Limits { get; }
 
     /// <summary>Whether a target is a stream or a webhook, whose readers expect an event for each change.</summary>

@@ -41,10 +41,10 @@ internal sealed class TableRules(SourceScheme source, IReadOnlyDictionary<string
         var name = table.Table.Names.FullName;
         if (FilterOf(name) is not { } filter)
             return null;
+        RuleNeeds.Filters.Require(source);
         try
         {
-            return source.Filters?.SqlOf(filter.Root, table) ?? throw new ConnectorException(
-                $"the rows of {name} cannot be filtered: {source.Name}:// does not support that", "remove --where");
+            return source.Filters!.SqlOf(filter.Root, table);
         }
         catch (FilterException wrong)
         {

@@ -273,7 +273,7 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
 
     private string TextOf(Remedy message) => Redact(message.Render(Render));
 
-    private Finding Worded(Finding finding) =>
+    public Finding Worded(Finding finding) =>
         (finding with { Cure = finding.Remedy.Render(Render) }).Redacted(Redact);
 
     private void ChangeCopy(string table, long rows, Func<TableCopy, TableCopy> change) => Update(report =>

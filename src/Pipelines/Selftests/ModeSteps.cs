@@ -8,7 +8,7 @@ namespace Millrace.Pipelines.Selftests;
 /// <summary>Takes a table of each mode through changes, their replay, a migration and a repair.</summary>
 internal sealed class ModeSteps(ScratchPlace place, SampleRun run, SampleCheck check)
 {
-    public IEnumerable<SelftestStep> Steps => !place.SupportsModes ? []
+    public IEnumerable<SelftestStep> Steps => !place.Limits.ScansRows ? []
         : TableRule.Modes.Select(mode => new SelftestStep($"mode {mode}", token => RunAsync(mode, token)));
 
     private async Task<string?> RunAsync(string mode, CancellationToken cancellation)

@@ -45,7 +45,6 @@ internal sealed class ScratchPlace
                 "with this URL the target skips errors or gets a list of changes, so it would not equal its source",
                 "give the parameters of a copy by keys, as docs/start/pairs.md names them");
         (Prefix, Limits) = (pair.Target.PrefixOf(url) + name, pair.Target.Limits);
-        SupportsModes = pair.Target.SupportsModes;
         Warnings = new(url.Warnings.Select(finding => finding.Problem));
         Context = new TargetContext(config, plugins.Validate(capture), BootstrapServers: "")
         {
@@ -65,8 +64,6 @@ internal sealed class ScratchPlace
     public ISink Sink { get; }
 
     public TargetLimits Limits { get; }
-
-    public bool SupportsModes { get; }
 
     /// <summary>By the tables' full names. They apply from the next session on.</summary>
     public Dictionary<string, string> Modes { get; } = [];

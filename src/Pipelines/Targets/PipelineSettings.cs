@@ -40,6 +40,9 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
     public const string PseudonymsProperty = "pipeline.pseudonyms";
     public const string PseudonymKeyProperty = "pipeline.pseudonym.secret";
 
+    /// <summary>The key of the pseudonyms, if Millrace has made it. No definition derives it.</summary>
+    public const string OwnKeyProperty = "pipeline.pseudonym.own.secret";
+
     /// <summary>Set if the capture's topics are not the pipeline's. Release 0.6.0 refuses it.</summary>
     public const string TopicsProperty = "pipeline.topics";
 

@@ -5,6 +5,10 @@ namespace Millrace.Schemas.Tables;
 /// <summary>Reads names as the catalogs of PostgreSQL and MySQL print them.</summary>
 internal static partial class SqlNames
 {
+    /// <summary>Whether an expression has a column's name as a word.</summary>
+    public static bool Mentions(string sql, string column) =>
+        Regex.IsMatch(sql, $@"(?<!\w){Regex.Escape(column.Replace("\"", "\"\"", StringComparison.Ordinal))}(?!\w)");
+
     /// <summary>An expression for one name, with or without quotation marks.</summary>
     public const string One = """(?>(?:"[^"]*")+|(?:`[^`]*`)+|[^\s."`(]+)""";
 

@@ -12,13 +12,8 @@ public sealed partial class PageTests
     [Fact]
     public Task StartManySources() => FollowInPlayground("start/many-sources", []);
 
-    /// <summary>The playground's server may read no key, so the page starts a second one.</summary>
     [Fact]
-    public Task StartPseudonyms() => FollowInPlayground("start/pseudonyms", new()
-    {
-        ["127.0.0.1:9093"] = $"127.0.0.1:{FreePort.Next()}",
-        ["127.0.0.1:8084"] = $"127.0.0.1:{FreePort.Next()}",
-    });
+    public Task StartPseudonyms() => FollowInPlayground("start/pseudonyms", []);
 
     [Fact]
     public Task OperateTrace() => FollowInPlayground("operate/trace", []);

@@ -117,7 +117,7 @@ public sealed class SchemaMigrationTests(Servers servers)
 
         await rig.ConfigureSourceAsync(new() { ["column.mask.with.3.chars"] = "public.goods.caption" });
         await source.RunAsync("ALTER TABLE goods RENAME caption TO secret");
-        await rig.UntilStoppedAsync("is renamed to public.goods.secret and would be published unchanged");
+        await rig.UntilStoppedAsync("has become public.goods.secret and would be published unchanged");
     }
 
     [Fact]

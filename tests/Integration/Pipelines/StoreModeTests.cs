@@ -181,8 +181,8 @@ public sealed class StoreModeTests(Servers servers)
         var refusal = await server.RunAsync(
             2, "replicate", UrlOf(_name), $"redis://127.0.0.1:{redis.Port}", "--mode", "s=history");
 
-        Assert.Contains("this target cannot keep it", refusal);
-        Assert.Contains("does not support --source-name", await server.RunAsync(
+        Assert.Contains("--mode needs a target that can scan its rows", refusal);
+        Assert.Contains("--source-name needs a target that can scan its rows", await server.RunAsync(
             2, "replicate", UrlOf(_name), $"redis://127.0.0.1:{redis.Port}", "--source-name", "a"));
         Assert.Equal(0, (int)await redis.Database.ExecuteAsync("DBSIZE"));
     }

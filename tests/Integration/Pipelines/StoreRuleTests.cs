@@ -30,6 +30,8 @@ public sealed class StoreRuleTests(Servers servers)
         await using var scene = await StepScene.StartAsync(servers, Schema);
         await using var target = await StoreTarget.StartAsync(new ClickHouseTarget());
         Assert.Contains("--row-ids", await scene.Server.RunAsync(2, "replicate", scene.Source.Url, target.UrlOf()));
+        Assert.Contains("--row-ids has no effect", await scene.Server.RunAsync(
+            0, "replicate", scene.Source.Url, target.UrlOf(), "--tables", "t", "--row-ids", "--dry-run"));
         await scene.ReplicateAsync(target.UrlOf(), [.. Options, "--order-by", "t:made"]);
 
         await ChangeAsync(scene);

@@ -242,6 +242,7 @@ public sealed class ServerSettingsTests
         var page = File.ReadAllText(Checkout.File("docs", "reference", "guarantees.md"));
         using var generated = new StringWriter();
         TargetReference.Write(generated, Plugins.All);
+        RuleReference.Write(generated, Plugins.All);
 
         Assert.True(
             page.EndsWith(generated.ToString(), Comparison),

@@ -16,6 +16,8 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
     /// <summary>The tables with hidden columns. Dropped ones stay, since a copy may outlive its original.</summary>
     private readonly Dictionary<string, TableDefinition> _originals = [];
 
+    private readonly LeakSearch _search = new((table, column) => hidden.RuleOf(table, column) is not null);
+
     public bool ChecksAll => !hidden.IsEmpty && (_isOfPipeline || config[CaptureProperties.UsedBySql]);
 
     /// <summary>Takes note of tables that a new one may be a copy of.</summary>
@@ -29,8 +31,8 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
     {
         if (migration.After is not { } table)
             return;
-        foreach (var (old, now) in migration.Kept)
-            RequireHidden(migration.Before!, old.Name, "is renamed to", table, now);
+        if (migration.Before is { } before)
+            RequireNone(_search.Renamed(before, table).Where(it => ChecksAll || it.Kind == LeakKind.Renamed));
         if (!ChecksAll)
             return;
         if (migration.Before is null || migration.ChangesKey)
@@ -55,28 +57,17 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
             }
             if (!old.Key.SequenceEqual(table.Key))
                 RequireOpenKey(table);
-            var added = table.Columns.Where(column => old.Find(column.Name) is null).ToList();
-            var gone = HiddenOf(old).Where(column => table.Find(column.Name) is null).ToList();
-            if (added.Count(column => hidden.RuleOf(table, column.Name) is not null) >= gone.Count)
-                continue;
-            foreach (var column in added.OrderByDescending(it => (it.Type == gone[0].Type, it.Id == gone[0].Id)))
-                RequireHidden(old, gone[0].Name, "may be renamed to", table, column);
+            RequireNone(_search.MaybeRenamed(old, table));
         }
     }
 
     /// <summary>MySQL's events have the values of generated columns.</summary>
-    public void RequireComputed(TableDefinition table)
-    {
-        foreach (var column in table.Columns.Where(column => column.Generated is null))
-        {
-            foreach (var used in table.NamesOf(column.Uses))
-                RequireHidden(table, used, "is used to compute", table, column);
-        }
-    }
+    public void RequireComputed(TableDefinition table) =>
+        RequireNone(_search.Computed(table).Where(leak => leak.Column.Generated is null));
 
     /// <summary>For a column that has the text of a hidden one.</summary>
     public void RequireNotCopied(TableDefinition table, string secret, string column) =>
-        RequireHidden(table, secret, "is copied to", table, new ColumnDefinition(0, column, "text"));
+        RequireNone([new(LeakKind.SameText, table, secret, table, new ColumnDefinition(0, column, "text"))]);
 
     private IEnumerable<ColumnDefinition> HiddenOf(TableDefinition table) =>
         table.Columns.Where(column => hidden.RuleOf(table, column.Name) is not null);
@@ -90,35 +81,23 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
                     : $"leave the table out of connector {config.Name}, or remove the mask");
     }
 
-    /// <summary>A rebuilt table, a backup or a detached partition has all columns of its original, or no others.
-    /// </summary>
-    private void RequireNoCopy(TableDefinition table)
-    {
-        var names = table.Columns.Select(column => column.Name).ToHashSet();
-        foreach (var original in _originals.Values)
-        {
-            var theirs = original.Columns.Select(column => column.Name).ToList();
-            foreach (var column in names.IsSubsetOf(theirs) || names.IsSupersetOf(theirs) ? table.Columns : [])
-                RequireHidden(original, column.Name, "may be copied to", table, column);
-        }
-    }
+    private void RequireNoCopy(TableDefinition table) =>
+        RequireNone(_originals.Values.SelectMany(original => _search.Copied(original, table)));
 
-    private void RequireHidden(
-        TableDefinition original, string secret, string relation, TableDefinition table, ColumnDefinition column)
+    private void RequireNone(IEnumerable<Leak> leaks)
     {
-        var name = $"{table.FullName}.{column.Name}";
-        if (hidden.RuleOf(original, secret) is not { } rule || hidden.RuleOf(table, column.Name) is not null
-            || config[MigrationProperties.Unmasked].Contains(name))
+        if (leaks.FirstOrDefault(it => !config[MigrationProperties.Unmasked].Contains(it.ColumnName)) is not { } leak
+            || hidden.RuleOf(leak.Origin, leak.Secret) is not { } rule)
             return;
-        var takesMask = rule.Kind != ColumnRuleKind.Exclude && ColumnTypes.IsText(column.Type);
+        var takesMask = rule.Kind != ColumnRuleKind.Exclude && ColumnTypes.IsText(leak.Column.Type);
         var option = takesMask ? "--mask" : "--exclude-columns";
-        var hide = _isOfPipeline ? RunAlter(option, name) : "add the new name to that property";
+        var hide = _isOfPipeline ? RunAlter(option, leak.ColumnName) : "add the new name to that property";
         throw new ConnectorException(
-            $"{rule.Property} hides {original.FullName}.{secret}, which {relation} {name} and would be published "
-            + "unchanged",
+            $"{rule.Property} hides {leak.SecretName}, which {leak.Relation} {leak.ColumnName} and would be "
+            + "published unchanged",
             hide + $". To publish the values, add it to {MigrationProperties.Unmasked.Name} of connector {config.Name}"
             + (_isOfPipeline ? ". That applies to all of its readers, so first hide the column in the others" : ""))
-        { Code = "hidden_column", Table = table.FullName };
+        { Code = "hidden_column", Table = leak.Table.FullName };
     }
 
     private Remedy RunAlter(string option, string name) =>

@@ -92,7 +92,7 @@ internal static class SinkConfig
         else if (sink.IsFamily(key) || key.Split('.', 3)
             is ["transforms" or "predicates", _, _] or ["key" or "value" or "header", "converter", _]
             or ["pipeline", "lower", "case.names"] or ["pipeline", "keep", "dropped"]
-            or ["pipeline", "pseudonyms"] or ["pipeline", "pseudonym", "secret"]
+            or ["pipeline", "pseudonyms"] or ["pipeline", "pseudonym", "secret" or "own.secret"]
             or ["pipeline", "flow", "during.copy"] or ["pipeline", "idle", "check.ms"]
             or ["pipeline", "follow", "cascades"] or ["pipeline", "row", "ids"] or ["pipeline", "shapes"]
             or ["pipeline", "on", "drop.table" or "drop.column" or "drop.partition"]

@@ -40,7 +40,7 @@ internal static class ConfigDocsCommand
             else if (result.GetValue(schema))
                 new Answer(AnswerForm.Json, Console.Out).Show(ManifestSchema.Create());
             else if (result.GetValue(targets))
-                TargetReference.Write(Console.Out, Plugins.All, result.GetValue(text)!);
+                WriteTargets(result.GetValue(text)!);
             else if (result.GetValue(pipelines))
                 OptionReference.Write(Console.Out, result.GetValue(text)!);
             else
@@ -77,5 +77,12 @@ internal static class ConfigDocsCommand
         foreach (var (name, columns) in rows)
             output.WriteLine($"| `{name}` | {columns} |");
         output.WriteLine();
+    }
+
+    private static void WriteTargets(string text)
+    {
+        TargetReference.Write(Console.Out, Plugins.All, text);
+        if (text.Length == 0)
+            RuleReference.Write(Console.Out, Plugins.All);
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Sinks.Stored;
+using Millrace.Pipelines.Definitions;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
@@ -35,10 +36,10 @@ internal static class ModeLimits
     /// <summary>Why a table cannot have a mode, as a clause; null if it can.</summary>
     public static string? ObstacleOf(string mode, TableDefinition table, Schema row)
     {
-        if (table.Key.Count == 0 || table.Key.Any(name => row.IndexOf(name) < 0 || table.Find(name)?.IsMasked == true))
-            return "it has no key, or its key is deferrable or hidden";
-        if (table.HasChildren || table.Ancestors is not null)
-            return "it uses INHERITS";
+        if (RuleNeeds.Modes.LackIn(table) is { } lack)
+            return lack;
+        if (table.Key.Any(name => row.IndexOf(name) < 0 || table.Find(name)?.IsMasked == true))
+            return "its key is hidden";
         foreach (var (name, schema) in row.Fields ?? [])
         {
             if (ModeLayout.Reserves(mode, name))

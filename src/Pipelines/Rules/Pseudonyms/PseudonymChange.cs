@@ -10,26 +10,34 @@ namespace Millrace.Pipelines.Rules.Pseudonyms;
 
 /// <summary>Compares a session's rules with those that its target was written with.</summary>
 internal sealed class PseudonymChange(
-    PseudonymSession session, ICopySource source, TableRules tableRules, TargetContext context)
+    PseudonymRules rules, ICopySource source, TableRules tableRules, TargetContext context)
 {
     /// <summary>Returns a state with the rules, in which each table whose rules have changed needs a copy.</summary>
     /// <exception cref="ConnectorException">The same reference now leads to another key.</exception>
     public async Task<TargetState> OrderAsync(TargetState state, CancellationToken cancellation)
     {
         var old = state.Pseudonyms ?? new WrittenPseudonyms([], []);
-        var now = session.Written;
+        var now = Written();
         var hasOtherKey = old.KeyCheck != now.KeyCheck;
+        if (hasOtherKey && old.Key is not null && now.Key == PseudonymKey.Own)
+            throw new ConnectorException($"the target's pseudonyms were not made with {now.Key} for this pipeline",
+                old.Key == now.Key ? PseudonymKey.Recover : $"give --pseudonym-key '{old.Key}'")
+            { Code = PseudonymKey.Changed };
         if (hasOtherKey && old.Key == now.Key)
             throw new ConnectorException($"{now.Key} has another key than the target's pseudonyms were made with",
                 "restore the key. To replace all pseudonyms, give --pseudonym-key with another reference")
-            { Code = "pseudonym_key_changed" };
+            { Code = PseudonymKey.Changed };
 
-        state = state with { Pseudonyms = session.Rules.IsEmpty ? null : now };
-        var isSame = !hasOtherKey && old.Rules.SequenceEqual(now.Rules) && old.Allowed.SequenceEqual(now.Allowed);
+        state = state with { Pseudonyms = rules.IsEmpty ? null : now };
+        var isSame = !hasOtherKey && old.Rules.SequenceEqual(now.Rules) && old.Allowed.SequenceEqual(now.Allowed)
+            && PseudonymOptions.AreSame(old.Decided, now.Decided);
         if (isSame || state.Tables.IsEmpty)
             return state;
 
-        var before = new PseudonymRules(new PipelineRequest { Pseudonym = old.Rules, AllowColumns = old.Allowed });
+        var before = new PseudonymRules(new PipelineRequest { Pseudonym = old.Rules, AllowColumns = old.Allowed })
+        {
+            Decided = old.Decided,
+        };
         var present = (await source.DescribeAsync(cancellation)).Select(it => it.Creation?.Table)
             .OfType<TableDefinition>().ToList();
 
@@ -42,15 +50,23 @@ internal sealed class PseudonymChange(
             var changed = definitions[table].SelectMany(it => it.Columns).Where(it => Changes(table, it.Name)).ToList();
             if (changed.Count > 0 || !names.Contains(table))
                 copied.Add(table);
-            if (progress.IsOwned && changed.Exists(it => session.Rules.Hides(table, it.Name)) && KeepsRows(table))
+            var hidesMore = changed.Exists(it => rules.Hides(table, it.Name) && !before.Withholds(table, it.Name));
+            if (progress.IsOwned && hidesMore && KeepsRows(table))
                 Report(table);
         }
         return copied.Count == 0 ? state : state.Order(copied, "its pseudonyms or allowed columns have changed");
 
         bool Changes(string table, string column) =>
-            before.ActionOf(table, column) != session.Rules.ActionOf(table, column)
-            || (hasOtherKey && session.Rules.RuleOf(table, column) is { NeedsKey: true });
+            before.ActionOf(table, column) != rules.ActionOf(table, column)
+            || (hasOtherKey && rules.RuleOf(table, column) is { NeedsKey: true });
     }
+
+    private WrittenPseudonyms Written() => new(rules.Options.Pseudonym, rules.Options.AllowColumns)
+    {
+        Key = rules.NeedsKey ? rules.Options.PseudonymKey ?? PseudonymKey.Own : null,
+        KeyCheck = rules.NeedsKey ? PseudonymKey.Of(rules, context.Config.Given).Check : null,
+        Decided = rules.Decided,
+    };
 
     private bool KeepsRows(string table)
     {

@@ -54,6 +54,9 @@ internal sealed class PseudonymGuard(PseudonymRules rules, string pipeline)
     private TableRefusedException? Check(TableDefinition table, IEnumerable<string> problems)
     {
         var earlier = Known.Find(it => it.Id == table.Id) ?? Known.FindLast(it => it.FullName == table.FullName);
+        var same = earlier?.Id == table.Id ? earlier : null;
+        if (NewColumns.StopsOf(rules, same, table, pipeline).FirstOrDefault() is { } stop)
+            return new TableRefusedException(table.FullName, stop.Problem) { Remedy = stop.Remedy };
         var heirs = earlier is null ? [] : rules.HeirsOf(earlier, table);
         if (EscapesIn(table).Concat(heirs).Concat(problems).FirstOrDefault() is { } problem)
             return new TableRefusedException(table.FullName, problem)

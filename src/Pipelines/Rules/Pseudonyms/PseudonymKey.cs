@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using Millrace.Base.Config;
 using Millrace.Connect;
 using Millrace.Pipelines.Targets;
 
@@ -9,6 +10,18 @@ namespace Millrace.Pipelines.Rules.Pseudonyms;
 /// <summary>Computes with the secret. Targets store the results, so no formula may change. Immutable.</summary>
 internal sealed class PseudonymKey(byte[] secret)
 {
+    /// <summary>Stands in the place of a reference in messages and checkpoints.</summary>
+    public const string Own = "the key that Millrace has made";
+
+    /// <summary>The code of a stop because the key is not the one that the target was written with.</summary>
+    public const string Changed = "pseudonym_key_changed";
+
+    public const string GiveKey =
+        "write the output of 'openssl rand -hex 32' to a file, and give --pseudonym-key '${file:PATH}'";
+
+    public const string Recover = "restore the server from a backup with its secrets. Or, to replace all pseudonyms, "
+        + GiveKey;
+
     private const int MinBytes = 32, MaxShiftDays = 365;
 
     /// <summary>No UTF-8 begins with these bytes, so no value's pseudonym reveals a shift.</summary>
@@ -20,10 +33,28 @@ internal sealed class PseudonymKey(byte[] secret)
     /// <exception cref="ConnectorException">The rules need a key, and it is missing or short.</exception>
     public static PseudonymKey Of(PseudonymRules rules, IReadOnlyDictionary<string, string> sink)
     {
-        var secret = Encoding.UTF8.GetBytes(sink.GetValueOrDefault(PipelineSettings.PseudonymKeyProperty, ""));
-        return secret.Length >= MinBytes || !rules.NeedsKey ? new PseudonymKey(secret) : throw new ConnectorException(
-            $"hmac and shift need a key of at least {MinBytes} bytes",
-            "write the output of 'openssl rand -hex 32' to a file, and give --pseudonym-key '${file:PATH}'");
+        var given = sink.GetValueOrDefault(PipelineSettings.PseudonymKeyProperty);
+        var secret = Encoding.UTF8.GetBytes(given ?? sink.GetValueOrDefault(PipelineSettings.OwnKeyProperty, ""));
+        if (secret.Length >= MinBytes || !rules.NeedsKey)
+            return new PseudonymKey(secret);
+        throw rules.Options.PseudonymKey is null
+            ? new ConnectorException("the pipeline has lost the key of its pseudonyms", Recover) { Code = Changed }
+            : new ConnectorException($"hmac and shift need a key of at least {MinBytes} bytes", GiveKey);
+    }
+
+    /// <summary>The change of the sink's own key. Only rules that have needed no key so far get a new one.</summary>
+    /// <param name="sink">The sink's properties before the change.</param>
+    /// <exception cref="ConnectorException">Under these defaults, the user must give the key.</exception>
+    public static Dictionary<string, string> ChangeOf(
+        PseudonymRules before, PseudonymRules after, IReadOnlyDictionary<string, string> sink, Compatibility defaults)
+    {
+        if (after.Options.PseudonymKey is not null)
+            return new() { [PipelineSettings.OwnKeyProperty] = "" };
+        if (!after.NeedsKey || before.NeedsKey || sink.ContainsKey(PipelineSettings.OwnKeyProperty))
+            return [];
+        if (!defaults.MakesPseudonymKey)
+            throw new ConnectorException($"hmac and shift need a key of at least {MinBytes} bytes", GiveKey);
+        return new() { [PipelineSettings.OwnKeyProperty] = RandomNumberGenerator.GetHexString(2 * MinBytes) };
     }
 
     /// <summary>All 256 bits are kept, so that two values never get one pseudonym in practice.</summary>

@@ -17,7 +17,13 @@ internal sealed class PseudonymRules(PipelineOptions options)
     private readonly List<UserPattern> _allowed = [.. options.AllowColumns.Select(PatternOf)];
     private readonly ConcurrentDictionary<string, (PseudonymRule[] Rules, bool IsAllowed)> _byName = new();
 
+    public static PseudonymRules None { get; } = new(new PipelineRequest());
+
     public PipelineOptions Options { get; } = options;
+
+    /// <inheritdoc cref="PipelineDefinition.DecidedColumns"/>
+    public IReadOnlyDictionary<string, string[]>? Decided { get; init; } =
+        (options as PipelineDefinition)?.DecidedColumns;
 
     public bool IsEmpty => _rules.Count + _allowed.Count == 0;
 
@@ -25,9 +31,7 @@ internal sealed class PseudonymRules(PipelineOptions options)
 
     /// <param name="sink">The properties of a pipeline's sink. Any other connector has no rules.</param>
     public static PseudonymRules Of(IReadOnlyDictionary<string, string> sink) =>
-        sink.TryGetValue(PipelineDefinition.Property, out var json)
-            ? new PseudonymRules(PipelineDefinition.Parse(json))
-            : new PseudonymRules(new PipelineRequest());
+        sink.TryGetValue(PipelineDefinition.Property, out var json) ? new(PipelineDefinition.Parse(json)) : None;
 
     public static UserPattern PatternOf(string column) => TableSelection.PatternOf(column, TableSelection.ColumnParts);
 
@@ -37,6 +41,9 @@ internal sealed class PseudonymRules(PipelineOptions options)
     public bool IsAmbiguous(string table, string column) => Find(table, column).Rules.Length > 1;
 
     public bool Excludes(string table, string column) => Find(table, column) is { Rules: [], IsAllowed: false };
+
+    /// <summary>Whether a column is excluded only because it is newer than the pseudonyms of its table.</summary>
+    public bool Withholds(string table, string column) => Decided is not null && Excludes(table, column);
 
     /// <summary>A text that is equal for columns that are treated alike; null for one that stays clear.</summary>
     public string? ActionOf(string table, string column) =>
@@ -63,6 +70,8 @@ internal sealed class PseudonymRules(PipelineOptions options)
         if (_byName.Count >= MaxNames)
             _byName.Clear();
         var rules = _rules.Where(it => it.Pattern.IsMatch(name)).Select(it => it.Rule).DistinctBy(it => it.Action);
-        return _byName[name] = (rules.ToArray(), _allowed is [] || _allowed.Exists(it => it.IsMatch(name)));
+        var isAllowed = Decided?.GetValueOrDefault(table)?.Contains(column)
+            ?? (_allowed is [] || _allowed.Exists(it => it.IsMatch(name)));
+        return _byName[name] = (rules.ToArray(), isAllowed);
     }
 }

@@ -28,13 +28,6 @@ internal sealed class PseudonymSession
 
     public PseudonymRules Rules { get; }
 
-    /// <summary>What a target stores of these rules.</summary>
-    public WrittenPseudonyms Written => new(Rules.Options.Pseudonym, Rules.Options.AllowColumns)
-    {
-        Key = Rules.NeedsKey ? Rules.Options.PseudonymKey : null,
-        KeyCheck = Rules.NeedsKey ? _key.Check : null,
-    };
-
     /// <summary>Items for <see cref="TargetState.Hidden"/>.</summary>
     public IEnumerable<string> Hidden => Rules.Options.Pseudonym.Select(rule => $"--pseudonym {rule}")
         .Concat(Rules.Options.AllowColumns.Select(name => $"--allow-columns {name}"));

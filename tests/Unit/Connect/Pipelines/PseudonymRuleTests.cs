@@ -1,4 +1,5 @@
 using System.Text;
+using Millrace.Base.Config;
 using Millrace.Client.Consuming;
 using Millrace.Connect;
 using Millrace.Connect.Journal;
@@ -27,7 +28,7 @@ public sealed class PseudonymRuleTests
     [InlineData("visits.day:shift by nobody", "named nobody")]
     [InlineData("visits.fee:hmac", "hmac needs text")]
     [InlineData("visits.mrn:mask $.a", "paths need json")]
-    [InlineData("patients.mrn:hmac", "has the values of public.patients.mrn")]
+    [InlineData("patients.mrn:hmac", "public.patients.mrn passes its values")]
     public void WhatCannotBeKeptIsRefused(string rule, string reason) =>
         Assert.Contains(reason, Assert.Single(RulesOf(rule).ObstaclesOf(Visits)));
 
@@ -46,7 +47,7 @@ public sealed class PseudonymRuleTests
     [InlineData("7", "stays", "mrn", "has become")]
     [InlineData("7", "visits", "person", "has become")]
     [InlineData("8", "visits", "person", "may have become")]
-    [InlineData("8", "backup", "mrn", "may be a copy")]
+    [InlineData("8", "backup", "mrn", "may be copied")]
     public void AColumnCannotEscapeItsRuleInAGap(string id, string table, string column, string reason)
     {
         var guard = new PseudonymGuard(RulesOf("visits.mrn:hmac"), "research");
@@ -110,6 +111,54 @@ public sealed class PseudonymRuleTests
     [Fact]
     public void APlanSaysWhatItPublishes() => Assert.StartsWith("this publishes the clear values of a.b",
         Assert.Single(PseudonymOptions.Publications(new PipelineRequest { Mask = ["a.b"] }, new PipelineRequest())));
+
+    [Theory]
+    [InlineData("0.6", "", "", false)]
+    [InlineData("0.7", "", "", true)]
+    [InlineData("0.7", "--include-columns", "visits.bed", false)]
+    [InlineData("0.7", "--include-columns", "visits.*", false)]
+    [InlineData("0.7", "--include-columns", "other.bed", true)]
+    [InlineData("0.7", "--pseudonym", "visits.day:shift by mrn", true)]
+    [InlineData("0.7", "--mask", "visits.bed", true)]
+    [InlineData("0.7", "--allow-columns", "*.*", false)]
+    [InlineData("0.7", "--remove-pseudonym", "visits.mrn", false)]
+    public void OnlyADecisionPublishesANewColumn(string defaults, string option, string value, bool isWithheld)
+    {
+        var created = Changed(new(new(""), new("")), new PipelineRequest { Pseudonym = ["visits.mrn:hmac"] }, Visits);
+        var request = PipelineOption.Find(option)?.AddTo(new(), value) ?? new PipelineRequest();
+        var later = Visits with { Columns = [.. Visits.Columns, new(4, "bed", "text")] };
+
+        var rules = new PseudonymRules(PipelineDefinition.Parse(Changed(created, request, later).Encode()));
+
+        Assert.Equal(isWithheld, rules.Excludes(Visits.FullName, "bed"));
+        Assert.False(rules.Excludes(Visits.FullName, "fee") || rules.Excludes("public.other", "bed"));
+
+        PipelineDefinition Changed(PipelineDefinition stored, PipelineRequest change, TableDefinition table) =>
+            NewColumns.Decide(stored.With(change), new(stored), change, Compatibility.Find(defaults)!, [table]);
+    }
+
+    [Theory]
+    [InlineData("visits", "person", "fee", "bed", "--pseudonym public.visits.person:hmac")]
+    [InlineData("visits", "mrn", "price", "bed", "--include-columns public.visits.price")]
+    [InlineData("stays", "mrn", "fee", "bed", "--include-columns public.visits.bed")]
+    [InlineData("visits", "mrn", "fee", "place", null)]
+    public void ARenameNeitherDropsNorPublishesAColumn(string table, string mrn, string fee, string bed, string? fix)
+    {
+        var rules = new PseudonymRules(new PipelineRequest { Pseudonym = ["*.mrn:hmac"] })
+        {
+            Decided = new Dictionary<string, string[]> { [Visits.FullName] = ["day", "mrn", "fee"] },
+        };
+        var before = Visits with { Columns = [.. Visits.Columns, new(4, "bed", "text")] };
+        var after = before with
+        {
+            Name = table,
+            Columns = [Visits.Columns[0], new(2, mrn, "text"), new(3, fee, "numeric"), new(4, bed, "text")],
+        };
+        var guard = new PseudonymGuard(rules, "research");
+
+        Assert.Null(guard.Check(new Migration("PostgreSQL", null, before)));
+        Assert.Equal(fix, guard.Check(new("PostgreSQL", before, after))?.Remedy?.Commands[0].Options[0].ToString());
+    }
 
     private static PseudonymRules RulesOf(string rule) => new(new PipelineRequest { Pseudonym = [rule] });
 }

@@ -39,9 +39,7 @@ internal sealed class CastRules
     }
 
     public static Finding NotBetweenProducts { get; } = new("cast_not_possible",
-        "--cast has no effect: it needs two different relational products that exchange their tables' definitions, "
-        + "or such a source and an analytic target",
-        "remove the option");
+        "--cast needs a target that can convert the source's types, but both servers are one product", "remove --cast");
 
     public IReadOnlyList<string> Texts { get; }
 
