@@ -11,7 +11,7 @@ namespace Millrace.Pipelines.Control;
 /// <param name="stored">The rules that the target has been written with.</param>
 internal sealed class ModePlan(ConnectorConfig sink, ImmutableDictionary<string, TableRule> stored)
 {
-    public const string Impossible = "mode_not_possible";
+    public const string Impossible = RuleNeeds.ImpossibleMode;
 
     /// <param name="written">The full names of the tables that the target has already.</param>
     public IEnumerable<Finding> Check(List<SurveyedTable> tables, IEnumerable<string> written)

@@ -13,7 +13,7 @@ namespace Millrace.Pipelines.Definitions;
 internal sealed record RuleNeeds(
     string Name, IReadOnlyList<string> Options, Func<PipelineDefinition, bool> IsIn, IReadOnlyList<Need> Needs)
 {
-    public const string Impossible = "option_not_possible";
+    public const string Impossible = "option_not_possible", ImpossibleMode = "mode_not_possible";
 
     public static readonly RuleNeeds Filters = new(
         "Row filters", ["--where"], it => it.Rules.Values.Any(rule => rule.Where is not null),
@@ -49,7 +49,7 @@ internal sealed record RuleNeeds(
         "Soft deletes and histories", ["--mode"], it => it.Rules.Values.Any(rule => rule.Mode is not null),
         [Described, CommitTimes, Scans, NoOwnCascades, Keyed, PlainRows, Key, NoInheritance])
     {
-        Code = "mode_not_possible",
+        Code = ImpossibleMode,
     };
 
     public static readonly RuleNeeds SharedTables = new(
@@ -128,6 +128,8 @@ internal sealed record RuleNeeds(
             if (rule.LackOf(pair, settings) is not { } lack)
                 continue;
             var refusal = rule.RefusalOf(lack, other => other.LackOf(pair, settings) is null);
+            if (rule.Fits(pair))
+                refusal = refusal.With(refusal.Remedy + ". Or undo the URL's parameter or the property that causes it");
             found.Add(rule.Code is null ? throw new ConnectorException([refusal]) : refusal);
         }
         TenancyOptions.Check(wanted, pair);

@@ -29,7 +29,7 @@ internal sealed class HiddenValueWatch(IConnectors connectors, string reader, st
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500), RetryPause = TimeSpan.FromSeconds(10);
 
     private volatile Subject? _subject;
-    private int _isDue;
+    private volatile bool _isDue;
 
     /// <summary>Takes a new session's rules, and returns the journal that it must read.</summary>
     /// <param name="source">The capture as the reader sees it.</param>
@@ -37,34 +37,43 @@ internal sealed class HiddenValueWatch(IConnectors connectors, string reader, st
     {
         var hides = new TableSelection(source).HidesColumns || !pseudonyms.IsEmpty;
         _subject = hides ? new Subject(source, pseudonyms) : null;
-        Volatile.Write(ref _isDue, 1);
+        _isDue = true;
         return hides ? new FilteredJournal(journal, _ => NoticeAsync) : journal;
     }
 
     /// <param name="pipeline">The name in commands.</param>
     public async Task RunAsync(string pipeline, CancellationToken cancellation)
     {
-        for (List<Finding> found = []; ; await Task.Delay(Tick, cancellation))
+        for (var copyAtMs = 0L; ; await Task.Delay(Tick, cancellation))
         {
-            var rest = TimeSpan.Zero;
-            if (progress.Summary.Phase == RunPhase.Following && IsNeeded() && Interlocked.Exchange(ref _isDue, 0) == 1)
-            {
-                var reading = Stopwatch.StartNew();
-                try
-                {
-                    found = _subject is { } subject ? await FindAsync(subject, pipeline, cancellation) : [];
-                    progress.Forget(it => IsOwn(it) && !found.Select(progress.Worded).Contains(it));
-                    rest = reading.Elapsed * RestPerRead;
-                }
-                catch (Exception) when (!cancellation.IsCancellationRequested) // The run reports a lost source.
-                {
-                    Volatile.Write(ref _isDue, 1);
-                    rest = RetryPause;
-                }
-            }
+            if (progress.Summary is not { Phase: RunPhase.Following } run)
+                continue;
+            var isAfterCopy = run.CopyBeganAtMs != copyAtMs; // A copy of all tables clears the findings.
+            if (!(_isDue || isAfterCopy) || !IsNeeded())
+                continue;
+            _isDue = false;
+            copyAtMs = run.CopyBeganAtMs;
+            await Task.Delay(await ReportAsync(pipeline, cancellation), cancellation);
+        }
+    }
 
-            found.ForEach(progress.Find); // A copy of all tables clears the findings.
-            await Task.Delay(rest, cancellation);
+    /// <summary>Returns how long to rest.</summary>
+    private async Task<TimeSpan> ReportAsync(string pipeline, CancellationToken cancellation)
+    {
+        var reading = Stopwatch.StartNew();
+        try
+        {
+            var found = _subject is { } subject ? await FindAsync(subject, pipeline, cancellation) : [];
+            if (progress.Summary.Findings.Where(IsOwn).Except(found.Select(progress.Worded)).ToList() is [_, ..] ended)
+                progress.Forget(ended.Contains);
+            found.ForEach(progress.Find);
+            return reading.Elapsed * RestPerRead;
+        }
+        catch (Exception e) when (!cancellation.IsCancellationRequested) // Each driver has its own exceptions.
+        {
+            progress.Note("retry", $"cannot search the source's definitions for hidden values: {e.Message}");
+            _isDue = true;
+            return RetryPause;
         }
     }
 
@@ -80,7 +89,7 @@ internal sealed class HiddenValueWatch(IConnectors connectors, string reader, st
         IReadOnlyList<JournalEntry> entries, CancellationToken cancellation)
     {
         if (entries.Any(entry => entry is ChangeEntry { Migration: not null } or CommitEntry { HasNewState: true }))
-            Volatile.Write(ref _isDue, 1);
+            _isDue = true;
         return ValueTask.FromResult(entries);
     }
 

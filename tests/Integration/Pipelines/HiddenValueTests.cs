@@ -69,6 +69,35 @@ public sealed class HiddenValueTests(PipelineServers servers) : IClassFixture<Pi
     }
 
     [Fact]
+    public async Task EachReaderOfACaptureIsSearchedWithItsOwnMasks()
+    {
+        await using var server = await MillraceServer.Start();
+        await using var pipeline = await PipelineAsync(Cards, server: server);
+        await pipeline.ReplicateAsync("--compatibility", "0.7");
+        var create = $"CREATE SOURCE cards FROM '{pipeline.SourceUrl}' FOR ALL TABLES WITH (compatibility = '0.7', ";
+        Assert.Contains("claims.holder", await SqlAsync(create + "mask = 'people.card')", succeeds: false));
+        await SqlAsync(create + "mask = 'people.card,claims.holder')");
+
+        await pipeline.Source.RunAsync("ALTER TABLE notes ADD FOREIGN KEY (about) REFERENCES people (card)");
+
+        var shown = "";
+        await Poll.Until(async () => (shown = await SqlAsync("SHOW FINDINGS")).Contains("notes.about"), () => shown);
+        Assert.Contains("ALTER SOURCE cards SET (mask = ", shown);
+        Assert.DoesNotContain(Leak, await pipeline.SendAsync(HttpMethod.Get, $"pipelines/{_name}"));
+
+        async Task<string> SqlAsync(string sql, bool succeeds = true)
+        {
+            using var http = new HttpClient();
+            using var body = new StringContent(sql);
+            var cancellation = TestContext.Current.CancellationToken;
+            using var response = await http.PostAsync(new Uri($"http://{server.Http}/sql"), body, cancellation);
+            var text = await response.Content.ReadAsStringAsync(cancellation);
+            Assert.True(response.IsSuccessStatusCode == succeeds, $"{sql}: {text}");
+            return text;
+        }
+    }
+
+    [Fact]
     public async Task TheNewDefaultsRefuseALeakThroughATableThatIsLeftOut()
     {
         var server = await servers.MillraceAsync();

@@ -101,6 +101,6 @@ internal sealed class MaskCheck(ConnectorConfig config, HiddenColumns hidden)
     }
 
     private Remedy RunAlter(string option, string name) =>
-        "run " + Remedy.Alter(
-            config.ReaderSelection?.Reader ?? config[CaptureProperties.TopicPrefix], option, CommandOption.PatternOf(name));
+        "run " + Remedy.Alter(config.ReaderSelection?.Reader ?? config[CaptureProperties.TopicPrefix], option,
+            CommandOption.PatternOf(name));
 }
