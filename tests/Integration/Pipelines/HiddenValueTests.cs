@@ -80,9 +80,8 @@ public sealed class HiddenValueTests(PipelineServers servers) : IClassFixture<Pi
 
         await pipeline.Source.RunAsync("ALTER TABLE notes ADD FOREIGN KEY (about) REFERENCES people (card)");
 
-        var shown = "";
-        await Poll.Until(async () => (shown = await SqlAsync("SHOW FINDINGS")).Contains("notes.about"), () => shown);
-        Assert.Contains("ALTER SOURCE cards SET (mask = ", shown);
+        await Poll.Until(() => server.Errors.Contains("ALTER SOURCE cards SET (mask = 'public.notes.about')"),
+            () => server.Errors);
         Assert.DoesNotContain(Leak, await pipeline.SendAsync(HttpMethod.Get, $"pipelines/{_name}"));
 
         async Task<string> SqlAsync(string sql, bool succeeds = true)
