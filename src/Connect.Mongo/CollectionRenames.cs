@@ -25,7 +25,7 @@ internal sealed class CollectionRenames(
     public void RequireNoConflict(Migration migration)
     {
         if (_uncommitted.Find(it => it.ConflictsWith(migration)) is { } rename)
-            throw MigrationRules.CopyFirst(rename.From.Names.FullName);
+            throw TableRefusedException.CopyFirst(rename.From.Names.FullName, CopyReasons.NotRenamed);
     }
 
     /// <summary>Call it outside a transaction. After false, the session must end.</summary>

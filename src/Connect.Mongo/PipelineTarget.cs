@@ -106,7 +106,7 @@ internal sealed class PipelineTarget(
         await DropRetiredAsync(Rules.TakeRetired(), cancellation);
     }
 
-    public bool NeedsRows(Migration migration) => Rules.NeedsRows(migration);
+    public CopyReason? CopyReasonAfter(Migration migration) => Rules.CopyReasonAfter(migration);
 
     /// <summary>An earlier change would write its whole document in the former shape.</summary>
     public Precedence PrecedenceOf(Migration migration) => Precedence.OverOtherTables;
@@ -209,7 +209,7 @@ internal sealed class PipelineTarget(
 
         // A further column may get a former name, and a replay after a crash would then rename its values too.
         if (_withRenamedFields.Contains(table))
-            throw MigrationRules.CopyFirst(table.FullName);
+            throw TableRefusedException.CopyFirst(table.FullName, CopyReasons.NotInPlace);
         var fills = Rules.Fills(table, migration);
         var renames = migration.Changes.HasFlag(Alterations.RenameColumn);
         if (!fills && !renames)
@@ -224,12 +224,12 @@ internal sealed class PipelineTarget(
                 && (!fills || (_documents.FillOf(table, migration, change) is { } fields
                     && await Fill.TryRunAsync(_documents.CollectionOf(table), fields, cancellation)));
             if (!isFilled)
-                throw MigrationRules.CopyFirst(table.FullName);
+                throw TableRefusedException.CopyFirst(table.FullName, CopyReasons.NotInPlace);
         }
         catch (Exception e) when (e is MongoWriteException or MongoCommandException || PipelineDocuments.IsRefusal(e))
         {
             // A copy limits its transactions by size, and names the document that the server refuses.
-            throw MigrationRules.CopyFirst(table.FullName);
+            throw TableRefusedException.CopyFirst(table.FullName, CopyReasons.NotInPlace);
         }
     }
 
@@ -243,7 +243,7 @@ internal sealed class PipelineTarget(
             && !batch.Any(change => rename.ConflictsWith(change.Migration))
             && await Renames.TryRunAsync(rename, checkpoint, cancellation);
         if (!isRenamed || Rules.Drops.ReusesName(migration.Table))
-            throw MigrationRules.CopyFirst(former);
+            throw TableRefusedException.CopyFirst(former, isRenamed ? CopyReasons.ReusedName : CopyReasons.NotRenamed);
         _isUnique.Clear();
     }
 
@@ -266,10 +266,10 @@ internal sealed class PipelineTarget(
     /// <summary>Readers rely on an outdated collection, so the whole transaction waits for its copy.</summary>
     private bool TakesRowsOf(JournalTable table)
     {
-        var isOutdated = Rules.IsOutdated(table.FullName);
-        if (isOutdated && _store.Uuids.ContainsKey(table.FullName))
-            throw MigrationRules.CopyFirst(table.FullName);
-        return !isOutdated;
+        var reason = Rules.WhyOutdated(table.FullName);
+        if (reason is not null && _store.Uuids.ContainsKey(table.FullName))
+            throw TableRefusedException.CopyFirst(table.FullName, reason);
+        return reason is null;
     }
 
     private async Task WriteAsync(JournalTable table, List<SinkRecord> records, CancellationToken cancellation)

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Millrace.Connect.Http.Requests;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
@@ -17,8 +18,10 @@ internal static class TableEvents
     public const Alterations Described = Alterations.OfColumns | Alterations.FillColumn | Alterations.CreateTable
         | Alterations.RenameTable | Alterations.RespellKey;
 
-    public static bool NeedsRows(Migration migration) => migration is { After: not null, IsDeparture: false }
-        && (CheapestStep.For(migration.Changes, Described) == TargetStep.Copy || ReusesName(migration));
+    public static CopyReason? CopyReasonAfter(Migration migration) =>
+        migration is not { After: not null, IsDeparture: false } ? null
+        : CheapestStep.For(migration.Changes, Described).Reason
+            ?? (ReusesName(migration) ? CopyReasons.ReusedName : null);
 
     /// <summary>Returns null if the receiver's rows stay as they are, or are left to a copy.</summary>
     /// <param name="filled">The constants of new columns.</param>
@@ -33,7 +36,7 @@ internal static class TableEvents
         var dropped = migration.Dropped.Select(it => it.Name).ToList();
         var renamed = RenamesOf(migration);
         var added = migration.Added.Where(it => it.Generated is null).Select(it => it.Name).ToList();
-        var changesColumns = dropped.Count + renamed.Count + added.Count > 0 && !NeedsRows(migration);
+        var changesColumns = dropped.Count + renamed.Count + added.Count > 0 && CopyReasonAfter(migration) is null;
         if (!changesColumns && !migration.RenamesTable)
             return null;
         var body = new EventBody("table.alter", nameOf(after.FullName), version, time)

@@ -5,6 +5,7 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
@@ -72,8 +73,9 @@ internal sealed class WebhookTarget(ISink sink, TargetContext context) : ITarget
     public IReadOnlyList<ChangeEntry> TakeWritten(IReadOnlyList<ChangeEntry> given) => _output.TakeAcknowledged();
 
     /// <summary>A transform may change a new column's constant.</summary>
-    public bool NeedsRows(Migration migration) => TableEvents.NeedsRows(migration)
-        || (migration.Changes.HasFlag(Alterations.FillColumn) && !SinkPipeline.OnlyRoutes(context.Config));
+    public CopyReason? CopyReasonAfter(Migration migration) => TableEvents.CopyReasonAfter(migration)
+        ?? (migration.Changes.HasFlag(Alterations.FillColumn) && !SinkPipeline.OnlyRoutes(context.Config)
+            ? CopyReasons.ChangedRows : null);
 
     public Task<IReadOnlyList<string>> LostAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
     {
@@ -82,7 +84,7 @@ internal sealed class WebhookTarget(ISink sink, TargetContext context) : ITarget
             [.. tables.Select(it => it.FullName).Where(_output.Progress.Unfilled.Contains)]);
     }
 
-    public string? CopyReasonOf(string table) => "no event could describe one of its changes";
+    public CopyReason? CopyReasonOf(string table) => CopyReasons.Undescribed;
 
     public void LeaveToCopy(string table)
     {
@@ -175,7 +177,7 @@ internal sealed class WebhookTarget(ISink sink, TargetContext context) : ITarget
         await SendDepartureAsync(cancellation);
         if (_output.Progress.Has(change.Offset) || migration is not { Before: { } before, IsDeparture: false })
             return;
-        var fills = migration.Changes.HasFlag(Alterations.FillColumn) && !NeedsRows(migration);
+        var fills = migration.Changes.HasFlag(Alterations.FillColumn) && CopyReasonAfter(migration) is null;
         var filled = fills ? _records.FillOf(table, migration, change)?.Row : null;
         if (TableEvents.Of(migration, filled, VersionOf(change), change.Record.Timestamp, NameOf) is not { } body)
             return;

@@ -5,6 +5,7 @@ using Millrace.Connect.Jdbc.Ddl;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
@@ -80,7 +81,7 @@ internal class Migrator(Database database, Action<Notice> log, Action<Finding>? 
         {
             // The source's statement, which MySQL repeats, would drop the data.
             if (!database.HasTransactionalDdl)
-                throw LeftToCopy(run, "the target keeps what it drops");
+                throw LeftToCopy(run, CopyReasons.KeptDrop);
             if (await TryKeepTableAsync(run, pipeline.Kept, cancellation))
                 return;
         }
@@ -123,12 +124,16 @@ internal class Migrator(Database database, Action<Notice> log, Action<Finding>? 
             found?.Invoke(UsersWork.Lost(migration.Table.FullName, lost));
     }
 
+    /// <param name="problem">What the target has refused, or what only its catalog shows.</param>
     protected static TableRefusedException LeftToCopy(Run run, string problem) =>
-        new(run.Migration.Table.FullName, $"table {run.Migration.Table.FullName} is copied again after a migration")
-        {
-            IsOfMigration = true,
-            CopyReason = $"a migration is left to a copy, because {problem}",
-        };
+        TableRefusedException.CopyFirst(run.Migration.Table.FullName, CopyReasons.LeftToCopy.Because(problem));
+
+    /// <summary>The status has the obstacle's own code, after the words that begin each of these reasons.</summary>
+    private static TableRefusedException LeftToCopy(Run run, CopyReason obstacle)
+    {
+        var reason = CopyReasons.LeftToCopy.Because(obstacle.Clause) with { Code = obstacle.Code };
+        return TableRefusedException.CopyFirst(run.Migration.Table.FullName, reason);
+    }
 
     /// <summary>Whether the step may only have come too early or too late among those of other tables.</summary>
     protected virtual bool IsOutOfOrder(MigrationStep step, DbException refusal) => false;

@@ -27,12 +27,12 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
     /// <summary>During a copy: receives each followed migration that has the table's whole definition.</summary>
     public Action<Migration>? Migrated { get; set; }
 
-    public bool NeedsCopy(Migration migration) =>
-        CheapestStep.NeedsRows(migration, FactsOf(database.Settings.Casts.Apply(migration)));
+    public CopyReason? CopyReasonAfter(Migration migration) =>
+        CheapestStep.CopyReasonAfter(migration, FactsOf(database.Settings.Casts.Apply(migration)));
 
-    public string? ObstacleOf(Migration migration) => CheapestStep.ObstacleOf(migration, FactsOf(migration));
+    public CopyReason? ObstacleOf(Migration migration) => CheapestStep.ObstacleOf(migration, FactsOf(migration));
 
-    public string? DefinitionObstacleOf(Migration migration) =>
+    public CopyReason? DefinitionObstacleOf(Migration migration) =>
         CheapestStep.DefinitionObstacleOf(migration, FactsOf(migration));
 
     /// <summary>For a target whose DDL commits, and whose marks keep a migration from running twice.</summary>
@@ -45,11 +45,7 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
     {
         var table = migration.Table;
         if (DefinitionObstacleOf(migration) is { } reason)
-            throw new TableRefusedException((migration.Before ?? table).FullName, $"{table.FullName} needs a copy")
-            {
-                IsOfMigration = true,
-                CopyReason = reason,
-            };
+            throw TableRefusedException.CopyFirst((migration.Before ?? table).FullName, reason);
 
         // Its unique index follows as a part, and must not become a primary key.
         var hasOtherKey = _pair.HasParts(migration) && table is { KeyId: not null, KeyName: null };
@@ -210,7 +206,8 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
         {
             IsUsers = known?.IsUsers == true,
             IsPrepared = known?.IsPrepared == true,
-            AwaitsCopy = known?.AwaitsCopy == true || CheapestStep.LeavesIncomplete(migration, FactsOf(migration)),
+            AwaitsCopy = known?.AwaitsCopy == true
+                || CheapestStep.OmissionOf(migration, FactsOf(migration)) is not null,
         }, cancellation);
     }
 

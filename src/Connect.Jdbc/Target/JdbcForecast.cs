@@ -5,6 +5,7 @@ using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.MySql.Ddl;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Writing;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Explaining;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
@@ -50,14 +51,14 @@ internal sealed class JdbcForecast(Database database, TargetContext context)
             || migration.Statement?.Contains("REFERENCES", StringComparison.OrdinalIgnoreCase) == true)
             _foreignColumns = null;
         var policy = context.Deletions with { AllowsDrops = settings.AppliesDrops };
-        var step = CheapestStep.For(migration.Changes, FollowedAlterations.OfSameProduct, policy);
+        var step = CheapestStep.For(migration.Changes, FollowedAlterations.OfSameProduct, policy).Step;
         if (step == TargetStep.Stop)
             return Cost.Stop("it drops data, which needs --allow-drops or your own statement in the target");
         if (policy.Policies.Column == Verdict.Keep && migration.After is not null
             && Streamed.Kept.ColumnsOf(migration).Count < migration.Dropped.Count())
             return Cost.Stop("it drops a column that the target cannot keep");
         if (migration.After is not null && !database.HasTransactionalDdl && Streamed.Kept.Concerns(migration))
-            return Cost.Copy("the target keeps what it drops");
+            return Cost.Copy(ObstacleOf(settings.Casts.Apply(migration)) ?? CopyReasons.KeptDrop);
         if (migration.Changes.HasAny(Unpredictable) || migration.ReplacesKeys
             || (!settings.TakesKeyless && (migration.MayRemoveKeys || migration.After is { Key.Count: 0 })))
             return Cost.Unknown("this change of a key, generated column or partition can cause a copy or a stop");
@@ -65,7 +66,7 @@ internal sealed class JdbcForecast(Database database, TargetContext context)
         // A script has a default's expression, whose value only PostgreSQL knows.
         var dependsOnValue = step == TargetStep.Fill && migration.Product == TypeMapping.Postgres
             && settings.Url.Product == Product.MySql;
-        if (CopyReasonOf(settings.Casts.Apply(migration)) is { } reason)
+        if ((ObstacleOf(settings.Casts.Apply(migration)) ?? Streamed.CopyReasonAfter(migration)) is { } reason)
             return dependsOnValue ? Cost.Unknown("the table is copied unless the whole change can be translated")
                 : Cost.Copy(reason);
         if (migration.Changes.HasAny(Alterations.WidenColumn) && migration.Product != database.Dialect.Product)
@@ -73,7 +74,7 @@ internal sealed class JdbcForecast(Database database, TargetContext context)
         if (change.Cascades)
             return Cost.Unknown("CASCADE may drop foreign keys of other tables, which can cause a copy");
         if (migration.Dropped.Any()
-            && Streamed.NeedsCopy(migration with { After = migration.Table with { Parts = [] } }))
+            && Streamed.CopyReasonAfter(migration with { After = migration.Table with { Parts = [] } }) is not null)
             return Cost.Unknown("the table is copied if an index or a constraint uses the dropped column");
         if (!change.IsOfNewTable && MayReplaceIndex(migration))
             return Cost.Unknown("the table is copied if the statement may replace the index of a foreign key");
@@ -86,19 +87,10 @@ internal sealed class JdbcForecast(Database database, TargetContext context)
         };
     }
 
-    private string? CopyReasonOf(Migration migration)
-    {
-        if (migration.After is null)
-            return null;
-        if (Streamed.DefinitionObstacleOf(migration) is { } reason)
-            return reason;
-        if (Streamed.ObstacleOf(database.Settings.LowersNames ? LowerCase.Of(migration) : migration) is { } obstacle)
-            return obstacle;
-        if (!Streamed.NeedsCopy(migration))
-            return null;
-        return migration.RewritesRows ? "only the source has the new values of its rows"
-            : "this target gets such a change by a copy";
-    }
+    /// <summary>Why the target refuses a migration, in the order in which it asks.</summary>
+    private CopyReason? ObstacleOf(Migration migration) => migration.After is null ? null
+        : Streamed.DefinitionObstacleOf(migration)
+            ?? Streamed.ObstacleOf(database.Settings.LowersNames ? LowerCase.Of(migration) : migration);
 
     /// <summary>Assumes an index and a foreign key on each column that may have them.</summary>
     private bool MayReplaceIndex(Migration migration)

@@ -52,7 +52,7 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
         await AwaitTurnAsync(changes, cancellation);
         _writing = RunAsync(token => WriteInSessionAsync(changes, token), _disposed.Token);
         if (changes.Any(change => change.Migration is not null))
-            await _writing.WaitAsync(cancellation); // It changes what NeedsRows reads.
+            await _writing.WaitAsync(cancellation); // It changes what CopyReasonAfter reads.
     }
 
     public Task CommitAsync(
@@ -80,7 +80,7 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
     public Task<IRowScanner?> OpenScannerAsync(CancellationToken cancellation) =>
         Task.FromResult<IRowScanner?>(new SessionScanner(sessions, new JdbcReader(target.Database)));
 
-    public bool NeedsRows(Migration migration) => target.NeedsRows(migration);
+    public CopyReason? CopyReasonAfter(Migration migration) => target.CopyReasonAfter(migration);
 
     public Precedence PrecedenceOf(Migration migration) => target.PrecedenceOf(migration);
 
@@ -171,7 +171,7 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
             throw new TableRefusedException(refused.Table, refused.Message, refused)
             {
                 IsOfMigration = true,
-                CopyReason = "a type in the target has refused a value",
+                CopyReason = CopyReasons.RefusedValue,
             };
         }
     }

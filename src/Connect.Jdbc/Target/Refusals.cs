@@ -8,6 +8,7 @@ using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Converters;
@@ -29,8 +30,8 @@ internal sealed class Refusals(Database database, bool isCopying)
         JournalTable table, SinkRecord record, SinkRecordException refusal, CancellationToken cancellation)
     {
         var (failure, drift) = (database.FailureOf(refusal), refusal.InnerException as TargetDriftException);
-        if (refusal.InnerException is MissingRowException missing)
-            return TableRefusedException.CopyOf(table.FullName, missing.Message);
+        if (refusal.InnerException is MissingRowException)
+            return TableRefusedException.CopyOf(table.FullName, CopyReasons.MissingRow);
         if (record.Key.IsNull && record.Kind != ChangeKind.Truncate && !database.Settings.TakesKeyless)
             return new(table.FullName, $"table {table.FullName} has no key, so its changes cannot be applied", refusal)
             { Remedy = ThenCopy("give it a primary key that is not deferrable in the source", table) };

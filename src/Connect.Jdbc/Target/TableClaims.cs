@@ -99,7 +99,7 @@ internal sealed class TableClaims(Database database, TargetContext context)
             return;
         await _others.ReadAsync(cancellation);
         if (_others.ConflictOf(table, exists: true) is { Problem: var problem })
-            throw new TableRefusedException(table.FullName, problem) { IsOfMigration = true, CopyReason = problem };
+            throw TableRefusedException.CopyFirst(table.FullName, CopyReasons.NameTaken.Because(problem));
     }
 
     private string KeyOf(TableRule rule) => _others.KeyOf(_names.NameUnder(rule));

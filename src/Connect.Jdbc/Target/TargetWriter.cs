@@ -162,7 +162,7 @@ internal sealed class TargetWriter
     /// <summary>Tells a copy of the migrations that other tables follow meanwhile. Null ends that.</summary>
     public void ReportMigrationsTo(Action<Migration>? copy) => _streamed.Migrated = copy;
 
-    public bool NeedsRows(Migration migration) => _streamed.NeedsCopy(migration);
+    public CopyReason? CopyReasonAfter(Migration migration) => _streamed.CopyReasonAfter(migration);
 
     public Precedence PrecedenceOf(Migration migration) => Database.HasTransactionalDdl || _migrator is null
         ? Precedence.None : _streamed.PrecedenceOf(Database.Settings.Casts.Apply(migration));
@@ -313,7 +313,8 @@ internal sealed class TargetWriter
             await _migrator.ApplyAsync(record, migration, name, cancellation);
         await suspension.SuspendAsync(cancellation);
         ForgetCatalog();
-        var mayReplaceTable = migration.Before is null || migration.RenamesTable || NeedsRows(migration);
+        var mayReplaceTable = migration.Before is null || migration.RenamesTable
+            || CopyReasonAfter(migration) is not null;
         if (mayReplaceTable)
             _watched.Renew(name);
     }

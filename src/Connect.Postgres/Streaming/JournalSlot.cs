@@ -2,6 +2,7 @@ using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Progress;
 using Millrace.Connect.Postgres.Publications;
@@ -53,9 +54,9 @@ internal sealed class JournalSlot(
         }
         context.Output.Publication = await publication.EnsureAsync(cancellation);
         var byNovelty = publication.Unread.ToLookup(unread => unread.IsNew, unread => unread.Table.FullName);
-        journal.Copy(Selection.CopyOfAdded([.. byNovelty[true]]));
+        journal.Copy([.. byNovelty[true]], CopyCause.NewTables);
         var doubted = publication.InDoubt.Select(table => table.FullName);
-        journal.Copy([.. kept.Resync, .. byNovelty[false], .. doubted], JournalStart.UnloggedReason);
+        journal.Copy([.. kept.Resync, .. byNovelty[false], .. doubted], CopyCause.UnloggedRows);
         return (kept with { Resync = [], Mark = HistoryMark.At(kept, context.Config) }).With(queue);
     }
 
@@ -65,7 +66,7 @@ internal sealed class JournalSlot(
     {
         if (stored is not { SnapshotCompleted: true })
         {
-            journal.Copy(null, JournalStart.UnfinishedReason);
+            journal.Copy(null, CopyCause.UnfinishedSnapshot);
             return null;
         }
 

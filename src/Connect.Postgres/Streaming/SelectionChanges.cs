@@ -1,6 +1,7 @@
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Postgres.Migrations;
 using Millrace.Connect.Postgres.Migrations.Io;
 using Millrace.Connect.Postgres.Tables;
@@ -31,7 +32,7 @@ internal sealed class SelectionChanges(
         if (filter.Captured(all).Where(table => table.IsUnlogged).Select(table => table.Oid).ToArray() is [_, ..] oids)
             captured = [.. captured, .. await tables.TablesAsync(oids, cancellation)];
         var changed = captured.Where(table => IsChanged(table, tracked));
-        journal.Copy(Selection.CopyOfChanged([.. changed.Select(table => table.FullName)]));
+        journal.Copy([.. changed.Select(table => table.FullName)], CopyCause.ChangedColumns);
         if (selection.Former is not { } former)
             return tracked;
 
@@ -49,7 +50,7 @@ internal sealed class SelectionChanges(
         }
         var added = captured.ExceptBy(chosenBefore.Select(it => it.Oid), it => it.Oid).ToList();
         journal.Deselect([.. removed.Values]);
-        journal.Copy(Selection.CopyOfAdded(added.ConvertAll(table => table.FullName)));
+        journal.Copy(added.ConvertAll(table => table.FullName), CopyCause.NewTables);
         if (tracked is null)
             return null;
 

@@ -88,9 +88,25 @@ internal sealed record CopyEntry(IReadOnlyList<string>? Tables, string Reason) :
     /// <summary>A condition in the source's SQL, outside which the journal lacks no row; null if there is none.
     /// </summary>
     public string? Bounds { get; init; }
+
+    public static CopyEntry Of(IReadOnlyList<string>? tables, CopyCause cause) =>
+        new(tables, ClauseOf(cause)) { Cause = cause };
+
+    public static string ClauseOf(CopyCause cause) => cause switch
+    {
+        // Readers of release 0.5.0 decide by the first two texts, and may be in the cluster.
+        CopyCause.NewTables => ReleasedTexts.NewTablesReason,
+        CopyCause.ChangedColumns => ReleasedTexts.ChangedColumnsReason,
+        CopyCause.UnloggedRows => "the source's log lacks rows",
+        CopyCause.UnfinishedSnapshot => "a snapshot was not finished",
+        CopyCause.CreatedTable => "the source has a new table",
+        CopyCause.ReplacedTable => "a schema-change tool has replaced it",
+        CopyCause.RenamedIntoSelection => "a rename has brought it into the selection",
+        _ => "the source's log has a gap",
+    };
 }
 
-/// <summary>The causes of a copy that readers treat specially. Journals store the numbers.</summary>
+/// <summary>Why a capture orders a copy. Journals store the numbers, and release 0.6.0 has those up to 3.</summary>
 internal enum CopyCause
 {
     Other = 0,
@@ -103,6 +119,12 @@ internal enum CopyCause
 
     /// <summary>The source has lost the position, and cannot show that it was not restored.</summary>
     PossibleRestore = 3,
+    Gap = 4,
+    UnloggedRows = 5,
+    UnfinishedSnapshot = 6,
+    CreatedTable = 7,
+    ReplacedTable = 8,
+    RenamedIntoSelection = 9,
 }
 
 /// <summary>Says that the capture no longer selects these tables. Their copies stay as they are.</summary>

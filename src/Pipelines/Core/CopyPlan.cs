@@ -96,7 +96,7 @@ internal sealed record CopyPlan(TargetState Start)
     /// delete, because a later attempt no longer sees the cascades of a foreign key that this one drops.
     /// </summary>
     public TargetState Ordered => Names.Union(Migrated).Union(Retired)
-        .GroupBy(name => AtView.Tables.GetValueOrDefault(name)?.Reason ?? "a migration has come before its copy")
+        .GroupBy(name => AtView.Tables.GetValueOrDefault(name)?.CopyReason ?? CopyReasons.DuringCopy)
         .Aggregate(Start, (state, same) => state.Order(same, same.Key, keepsRows: true, isConsent: false))
         .Change(NamesWhere(table => !table.KeepsUsersRows), table => table with { KeepsUsersRows = false })
         .Change(Reshaped, table => table with { IsHalfMigrated = true })
@@ -161,12 +161,13 @@ internal sealed record CopyPlan(TargetState Start)
     public CopyPlan Choose(IReadOnlyList<ViewTable> all, IReadOnlyList<IReadOnlyList<string>> linked)
     {
         var names = all.Select(table => table.Names.FullName).ToHashSet();
-        var state = AtView.CopiesAll is { } reason ? AtView.Order(names.Except(AtView.Due), reason) : AtView;
+        var state = CopyReasons.Stored(AtView.CopiesAllCode, AtView.CopiesAll) is { } reason
+            ? AtView.Order(names.Except(AtView.Due), reason) : AtView;
         var due = state.Due.Union(Migrated).ToHashSet();
         due.ExceptWith(MigratedLeaves);
         foreach (var group in linked.Where(due.Overlaps))
         {
-            state = state.Order(group.Where(names.Contains), "cascades link it to a table that is copied",
+            state = state.Order(group.Where(names.Contains), CopyReasons.LinkedByCascade,
                 isConsent: group.Any(name => state.Tables.GetValueOrDefault(name)?.HasConsent == true));
         }
 
@@ -262,6 +263,7 @@ internal sealed record CopyPlan(TargetState Start)
             Tables = state.Deselect(Gone).Tables.RemoveRange(forgotten),
             Missed = state.Missed.RemoveRange(Missed, ReferenceEqualityComparer.Instance),
             CopiesAll = null,
+            CopiesAllCode = null,
             OwnsAll = false,
             MayRewind = false,
         };
@@ -273,6 +275,7 @@ internal sealed record CopyPlan(TargetState Start)
         {
             Phase = TablePhase.Following,
             Reason = null,
+            ReasonCode = null,
             IsRequested = false,
             KeepsUsersRows = false,
             HasConsent = false,

@@ -22,9 +22,9 @@ internal static class RuleChanges
             }
 
             if ((old?.Where, old?.Name) != (now?.Where, now?.Name) && table.Phase != TablePhase.Deselected)
-                state = state.Order([name], "its row filter or its name in the target has changed");
+                state = state.Order([name], CopyReasons.FilterChanged);
             else if (old?.Mode != now?.Mode && table.Phase != TablePhase.Deselected)
-                state = state.Order([name], "its mode has changed");
+                state = state.Order([name], CopyReasons.ModeChanged);
         }
 
         return state;

@@ -52,6 +52,12 @@ internal sealed record TableProgress(TablePhase Phase)
     /// <summary>Why it is not followed.</summary>
     public string? Reason { get; init; }
 
+    /// <summary>While it is due, the code of that reason; null if a release before 0.7.0 has stored it.</summary>
+    public string? ReasonCode { get; init; }
+
+    [JsonIgnore]
+    public CopyReason? CopyReason => IsDue ? CopyReasons.Stored(ReasonCode, Reason) : null;
+
     /// <summary>Whether that reason is a user's request, and not a restore or something that the source has done.
     /// </summary>
     public bool IsRequested { get; init; }
@@ -112,4 +118,7 @@ internal sealed record TableProgress(TablePhase Phase)
     public bool TakesChanges => Phase is TablePhase.Following or TablePhase.Stale;
 
     public TableProgress With(Remedy? fix) => this with { Remedy = fix?.Text, Commands = fix?.Commands };
+
+    public TableProgress Because(CopyReason? reason) =>
+        this with { Reason = reason?.Clause, ReasonCode = reason?.Code };
 }

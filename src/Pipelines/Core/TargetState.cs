@@ -31,6 +31,9 @@ internal sealed record TargetState
     /// <summary>Why the next copy also takes all tables that are not known here; null if it does not.</summary>
     public string? CopiesAll { get; init; }
 
+    /// <summary>The code of that reason; null if a release before 0.7.0 has stored it.</summary>
+    public string? CopiesAllCode { get; init; }
+
     /// <summary>Whether that copy may replace the rows of such tables.</summary>
     public bool OwnsAll { get; init; }
 
@@ -114,9 +117,12 @@ internal sealed record TargetState
     /// <param name="tables">Null for all.</param>
     /// <param name="keepsRows">Whether this order allows <see cref="TableProgress.KeepsUsersRows"/>.</param>
     /// <param name="isConsent">Whether this order gives <see cref="TableProgress.HasConsent"/>.</param>
-    public TargetState Order(IEnumerable<string>? tables, string reason, bool keepsRows = false, bool isConsent = true)
+    public TargetState Order(
+        IEnumerable<string>? tables, CopyReason reason, bool keepsRows = false, bool isConsent = true)
     {
-        var state = this with { Revision = Revision + 1, CopiesAll = CopiesAll ?? (tables is null ? reason : null) };
+        var state = this with { Revision = Revision + 1 };
+        if (tables is null && CopiesAll is null)
+            state = state with { CopiesAll = reason.Clause, CopiesAllCode = reason.Code };
         return state.Change(tables ?? Selected, table => Ordered(table) with
         {
             HasConsent = table.HasConsent || isConsent,
@@ -128,9 +134,8 @@ internal sealed record TargetState
 
         TableProgress Ordered(TableProgress table) => table.Phase switch
         {
-            TablePhase.Following =>
-                table with { Phase = TablePhase.Stale, Reason = reason, KeepsUsersRows = keepsRows },
-            TablePhase.Deselected => table with { Phase = TablePhase.Waiting, Reason = reason },
+            TablePhase.Following => table.Because(reason) with { Phase = TablePhase.Stale, KeepsUsersRows = keepsRows },
+            TablePhase.Deselected => table.Because(reason) with { Phase = TablePhase.Waiting },
             _ => table with { KeepsUsersRows = table.KeepsUsersRows && keepsRows },
         };
     }
@@ -139,7 +144,7 @@ internal sealed record TargetState
     /// </summary>
     public TargetState Order(CopyEntry copy)
     {
-        var state = Order(copy.Tables, copy.Reason);
+        var state = Order(copy.Tables, CopyReasons.Of(copy));
         if (copy.Cause == CopyCause.PossibleRestore)
             state = state.Change(Selected, table => table with { MayBeOnlyCopy = table.WasComplete });
         if (copy is not { Bounds: { } bounds, Tables: { } tables })
@@ -158,7 +163,7 @@ internal sealed record TargetState
         .Aggregate(this, (state, name) => state.Change([name], it => it with { Watermark = watermarkOf(name) }));
 
     /// <summary>Orders the copy that a migration needs.</summary>
-    public TargetState OrderAfter(Migration migration, string table, string reason) =>
+    public TargetState OrderAfter(Migration migration, string table, CopyReason reason) =>
         Order([table], reason, MigratedRows.KeepKeys(migration), isConsent: false).Change([table], it => it with
         {
             HasConsent = it.HasConsent || migration.RemovedRows is not null || migration.MayTruncatePartition,
@@ -171,7 +176,7 @@ internal sealed record TargetState
     /// Orders a copy before which the target applies nothing, even if the table is new. So a refused migration is never
     /// tried again, and its transaction appears whole.
     /// </summary>
-    public TargetState OrderAtOnce(string table, string reason) =>
+    public TargetState OrderAtOnce(string table, CopyReason reason) =>
         Order([table], reason, keepsRows: true, isConsent: false)
             .Change([table], it => it with { Phase = TablePhase.Stale });
 
@@ -179,16 +184,15 @@ internal sealed record TargetState
     /// <param name="keepsRows">Whether the request leaves the rows that the user has added to the target.</param>
     public TargetState Take(RepairRequest request, bool isOwn, bool keepsRows = false)
     {
-        var reason = request.IsOfRestore ? "the server was restored from a backup" : "a user has requested it";
+        var reason = request.IsOfRestore ? CopyReasons.Restored : CopyReasons.Requested;
         var tables = request.OverwritesTarget || request.Tables is null ? null : WithCompanions(request.Tables);
         var ordered = Order(tables, reason, (keepsRows || request.KeepsRows) && !request.OverwritesTarget);
 
         // A repair of all tables is no consent to replace rows that the pipeline has not written.
         var overwrites = isOwn && request.OverwritesTarget;
-        return ordered.Change(tables ?? Selected, table => table with
+        return ordered.Change(tables ?? Selected, table => table.Because(reason) with
         {
             Phase = table.Phase == TablePhase.SetAside ? TablePhase.Waiting : table.Phase,
-            Reason = reason,
             IsRequested = !request.IsOfRestore,
             AsksBeforeDeleting = table.AsksBeforeDeleting && !request.IsResync,
             MayBeOnlyCopy = table.MayBeOnlyCopy && !(isOwn && request.IsResync),
@@ -210,6 +214,7 @@ internal sealed record TargetState
         {
             Phase = TablePhase.SetAside,
             Reason = problem,
+            ReasonCode = null,
             IsRequested = false,
             KeepsUsersRows = false,
             PassedFrom = null,
@@ -219,13 +224,12 @@ internal sealed record TargetState
     /// <summary>Tries the tables again whose cause the user may have removed.</summary>
     public TargetState Resume() => Change(
         Tables.Where(it => it.Value is { Phase: TablePhase.SetAside, Remedy: not null }).Select(it => it.Key),
-        table => table with { Phase = TablePhase.Waiting, Reason = "it was set aside" });
+        table => table.Because(CopyReasons.Resumed) with { Phase = TablePhase.Waiting });
 
     public TargetState Deselect(IEnumerable<string> tables) => (this with { Revision = Revision + 1 })
-        .Change(tables, table => table with
+        .Change(tables, table => table.Because(null) with
         {
             Phase = TablePhase.Deselected,
-            Reason = null,
             IsRequested = false,
             KeepsUsersRows = false,
             PassedFrom = null,
@@ -251,7 +255,7 @@ internal sealed record TargetState
     /// <summary>The state after a migration that is left to a copy.</summary>
     /// <param name="names">The table's names after it.</param>
     public TargetState PassOver(Migration migration, JournalTable names) => migration.IsDeparture ? this
-        : Rename(migration, names).OrderAfter(migration, names.FullName, "a migration has come before its copy")
+        : Rename(migration, names).OrderAfter(migration, names.FullName, CopyReasons.DuringCopy)
             .WithBounds(names.FullName, MigratedRows.OnlyGainPartitions(migration) ? BoundsOf(names.FullName) : null)
             with
         { Missed = (Missed.Count < MaxMissed ? Missed : Missed.RemoveAt(0)).Add(migration) };

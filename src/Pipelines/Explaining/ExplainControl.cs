@@ -27,10 +27,10 @@ internal sealed class ExplainControl(IConnectors connectors, IReadOnlyList<SqlTa
         JournalProperties.EventsOf(capture.Given) is not { } format ? OfTopics(migration)
             : CostOf(CheapestStep.ForRowTopic(migration, hasPlainRows: format is "json" or "cloudevents"));
 
-    private static Cost CostOf(TargetStep ofTopic) => ofTopic switch
+    private static Cost CostOf(ChosenStep ofTopic) => ofTopic switch
     {
-        TargetStep.Copy => Cost.Copy("its topic gets all rows again"),
-        TargetStep.Fill => Cost.Fill with
+        { Step: TargetStep.Copy, Reason: { } reason } => Cost.Copy(reason),
+        { Step: TargetStep.Fill } => Cost.Fill with
         {
             Reason = "publishes all rows again from the topic, and reads the table only if the topic lacks a value",
         },
@@ -93,7 +93,10 @@ internal sealed class ExplainControl(IConnectors connectors, IReadOnlyList<SqlTa
                 if (cost.IsCheap && tables[change.Table ?? ""].Any(table => table.State != PipelineStatus.Following))
                     cost = Cost.Unknown("the pipeline does not follow the table at present");
                 isCheap &= cost.IsCheap;
-                costs.Add(new StatementCost(change.Line, change.Table, reader, cost.Step, cost.Reason));
+                costs.Add(new StatementCost(change.Line, change.Table, reader, cost.Step, cost.Reason)
+                {
+                    ReasonCode = cost.ReasonCode,
+                });
             }
         }
     }

@@ -1,3 +1,5 @@
+using Millrace.Pipelines.Core;
+
 namespace Millrace.Pipelines.Explaining;
 
 /// <summary>What a file of SQL would cost the readers of a pipeline's capture.</summary>
@@ -13,7 +15,11 @@ public sealed record Explanation(bool IsCheap, IReadOnlyList<StatementCost> Cost
 /// <param name="Table">Null if the statement has none, or it is not known.</param>
 /// <param name="Reader">target, topics, or sql:NAME for a source in SQL.</param>
 /// <param name="Step">nothing, stream, create, alter, fill, copy, stop or unknown.</param>
-public sealed record StatementCost(int Line, string? Table, string Reader, string Step, string Reason);
+public sealed record StatementCost(int Line, string? Table, string Reader, string Step, string Reason)
+{
+    /// <summary>For a copy, the code that the pipeline's status then shows.</summary>
+    public string? ReasonCode { get; init; }
+}
 
 /// <summary>What one reader does about one statement.</summary>
 internal sealed record Cost(string Step, string Reason)
@@ -28,11 +34,14 @@ internal sealed record Cost(string Step, string Reason)
 
     public static Cost Fill { get; } = new("fill", "fills its old rows itself, and reads no row of the source");
 
+    public string? ReasonCode { get; private init; }
+
     public bool IsCopy => Step == "copy";
 
     public bool IsCheap => Step is not ("copy" or "stop" or "unknown");
 
-    public static Cost Copy(string reason) => new("copy", $"reads the whole table, because {reason}");
+    public static Cost Copy(CopyReason reason) =>
+        new("copy", $"reads the whole table, because {reason.Clause}") { ReasonCode = reason.Code };
 
     public static Cost Stop(string reason) => new("stop", reason);
 

@@ -1,4 +1,5 @@
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Core;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Explaining;
@@ -30,8 +31,8 @@ internal sealed record PlannedChange(int Line, string? Table)
     public Cost CostIn(Forecast forecast)
     {
         var cost = Migration is null ? FixedCost : forecast(this, Migration);
-        if (cost.IsCheap && OrdersCopy)
-            cost = Cost.Copy("the capture orders a copy after such a statement");
+        if (OrdersCopy && (cost.IsCheap || cost.IsCopy))
+            cost = Cost.Copy(CopyReasons.UnloggedRows); // The capture's order precedes the migration in the journal.
         if (IsOfNewTable && cost.IsCopy && SchemaPlan.HasCascade(Migration?.Statement ?? ""))
             return Cost.Unknown("the new table's copy may include the tables that a cascade links to it");
         if (IsOfNewTable && (cost.IsCheap || cost.IsCopy))

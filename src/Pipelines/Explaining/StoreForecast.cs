@@ -2,6 +2,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
@@ -23,17 +24,18 @@ internal sealed class StoreForecast(TargetContext context, Alterations abilities
         var names = new JournalTable(table.FullName, table.Schema, table.Name, Topic: "");
         var meetsKeptData = change.ReusesName || context.Kept.Of(table.FullName) is not null;
         var changesFields = migration.Changes.HasAny(Alterations.RenameColumn | Alterations.FillColumn);
-        return MigrationRules.StepIn(context.Capture, migration, abilities, context.Deletions) switch
+        var (step, reason) = MigrationRules.StepIn(context.Capture, migration, abilities, context.Deletions);
+        return step switch
         {
             _ when HasUsersTransforms => Cost.Unknown("the sink has transforms of its own"),
             TargetStep.Stop => Cost.Stop("it drops data, which needs your consent unless the table is empty"),
             TargetStep.Nothing => Cost.Nothing,
             _ when migration.After is { Key.Count: 0 } => Cost.Unknown("the pipeline stops unless a key follows"),
             _ when meetsKeptData => Cost.Unknown("dropped data that the target keeps can cause a copy or a stop"),
-            TargetStep.Copy => Cost.Copy("the target cannot make this change in place"),
+            _ when reason is not null => Cost.Copy(reason),
             TargetStep.Fill when MigrationRules.MayKeepRowsIn(context, context.Deletions, names) =>
-                Cost.Copy("the target may keep rows that the source lacks"),
-            _ when migration.RenamesTable && context.Config.ToleratesErrors => Cost.Copy("the sink tolerates errors"),
+                Cost.Copy(CopyReasons.KeptRows),
+            _ when migration.RenamesTable && context.Config.ToleratesErrors => Cost.Copy(CopyReasons.NotRenamed),
             _ when changesFields && !MigrationRules.HasPlainRecordsIn(context.Capture, migration) =>
                 Cost.Unknown("some stores copy the table if the capture changes its key or its fields' names"),
             _ when migration.Changes.HasAny(Alterations.WidenColumn) || migration.Added.Any(IsList) =>

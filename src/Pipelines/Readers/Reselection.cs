@@ -4,6 +4,7 @@ using Millrace.Connect.Cdc.Readers;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Running;
 using TargetState = Millrace.Pipelines.Core.TargetState;
@@ -44,14 +45,14 @@ internal sealed class Reselection(ConnectorPlugins plugins, ConnectorConfig capt
 
         var captured = await cursor.Parts.Journal.StateAtAsync(cursor.Position, cancellation);
         if ((state.ReaderSelection ?? (captured is null ? null : CaptureState.ListsIn(captured))) is not { } earlier)
-            return state.Order(null, "the tables and masks that the target was written with are not known");
+            return state.Order(null, CopyReasons.UnknownSelection);
 
         var gained = await GainedSinceAsync(earlier, cursor, cancellation);
         var columns = new ReaderColumns(((CapturePlugin)plugins.Of(capture.Given)).Kind, capture, own);
         var changed = columns.ChangedSince(earlier, captured);
         if (gained.Count + changed.Count > 0)
             await AwaitRestartAsync(cursor, cancellation);
-        return state.Order(gained, Selection.AddedReason).Order(changed, Selection.ChangedReason);
+        return state.Order(gained, CopyReasons.SelectedTables).Order(changed, CopyReasons.MasksChanged);
     }
 
     private async Task<List<string>> GainedSinceAsync(

@@ -59,7 +59,7 @@ internal abstract class RewritingTarget<T>(ITarget target, StoreSession session,
         await Effects.CommitAsync(position, target.Durable, cancellation);
     }
 
-    public abstract bool NeedsRows(Migration migration);
+    public abstract CopyReason? CopyReasonAfter(Migration migration);
 
     public abstract Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation);
 
@@ -73,7 +73,7 @@ internal abstract class RewritingTarget<T>(ITarget target, StoreSession session,
     public virtual Task<List<string>> RecastAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
         target.RecastAsync(tables, cancellation);
 
-    public virtual string? CopyReasonOf(string table) => target.CopyReasonOf(table);
+    public virtual CopyReason? CopyReasonOf(string table) => target.CopyReasonOf(table);
 
     public bool IsHalfAltered(string table) => target.IsHalfAltered(table);
 

@@ -6,6 +6,7 @@ using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Sharing;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Running;
 
@@ -152,6 +153,8 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
     /// <summary>A reader that left a shared view would read the source's rows a second time.</summary>
     private bool DividesEarly(ITableCopy copy) => MayDivide && copy.RestartsLoads && _view is not SharedView;
 
+    private bool NeedsRows(Migration migration) => _parts.Target.CopyReasonAfter(migration) is not null;
+
     private CopyPace NewPace() => new(cursor.Policy.CopyRate, _progress.Time, _progress);
 
     /// <summary>An open view holds back the source's vacuum and its migrations.</summary>
@@ -165,7 +168,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
         if (cursor.Atomic is not { } atomic || !atomic.MayTry(cursor)
             || !(atomic.IsAwaited || cursor.State.MustStandStill))
             return true;
-        var plan = await PlanAsync(view, at, (it, entry) => it.Foresee(entry, _parts.Target.NeedsRows), cancellation);
+        var plan = await PlanAsync(view, at, (it, entry) => it.Foresee(entry, NeedsRows), cancellation);
         if (!atomic.IsAwaited && !plan.Reshaped.Any())
             return true;
         var existing = view.Tables.Select(table => table.Names.FullName).Concat(view.Unfollowed).ToList();
@@ -225,7 +228,7 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
             var plan = new CopyPlan(cursor.State)
             {
                 CarriesRenames = _parts.Target.Abilities.CarriesRenames,
-                MayCarry = it => MayCarry && !conflicts.Contains(it.Table.FullName) && !_parts.Target.NeedsRows(it)
+                MayCarry = it => MayCarry && !conflicts.Contains(it.Table.FullName) && !NeedsRows(it)
                     && (CarriesDdl || _parts.Target.PrecedenceOf(it) != Precedence.None),
             };
             await foreach (var read in _search.ReadAsync(cursor.Position, at, JournalContent.Definitions, cancellation))
@@ -266,8 +269,8 @@ internal sealed class CopyRound(TargetCursor cursor, KeptTables kept, CopyBatche
     private void Announce(CopyPlan plan)
     {
         var state = plan.AtView;
-        foreach (var same in plan.Names.GroupBy(name => state.Tables[name].Reason))
-            _progress.Note("copy", $"copying {NameList.Of(same)}: {same.Key}");
+        foreach (var same in plan.Names.GroupBy(name => state.Tables[name].CopyReason))
+            _progress.Note("copy", $"copying {NameList.Of(same)}: {same.Key?.Clause}", reasonCode: same.Key?.Code);
         if (state.CopiesAll is not null)
             _progress.Forget(it => !TableCheck.IsOfComparison(it)
                 && it.Name != TableCheck.ViewsOutdated && it.Name != WrittenPseudonyms.EarlierValues);

@@ -73,7 +73,7 @@ internal sealed class Follower(TargetCursor cursor)
         foreach (var tables in lost.GroupBy(it => (Reason: target.CopyReasonOf(it), HasRows: target.IsHalfAltered(it))))
         {
             var (reason, keepsRows) = tables.Key;
-            cursor.State = cursor.State.Order(tables, reason ?? "the target has lost it", keepsRows);
+            cursor.State = cursor.State.Order(tables, reason ?? CopyReasons.LostTable, keepsRows);
         }
         return lost;
     }
@@ -100,7 +100,11 @@ internal sealed class Follower(TargetCursor cursor)
         }
         catch (TableRefusedException refused) when (IsAboutToBeCopied(refused))
         {
-            throw new TableRefusedException(refused.Table, refused.Message, refused) { IsExpected = true };
+            throw new TableRefusedException(refused.Table, refused.Message, refused)
+            {
+                IsExpected = true,
+                CopyReason = cursor.State.Tables[refused.Table].CopyReason ?? refused.CopyReason,
+            };
         }
     }
 
@@ -180,20 +184,16 @@ internal sealed class Follower(TargetCursor cursor)
                 when _target.Abilities.KeepsHistory || state.Takes(migration):
                 _changes.Add(change);
                 cursor.State = state.Apply(migration, names) with { }; // A new instance gets a commit of its own.
-                if (migration is { After: not null, IsDeparture: false } && _target.NeedsRows(migration))
-                    cursor.State =
-                        cursor.State.OrderAfter(migration, names.FullName, "a migration has changed its rows");
+                if (migration is { After: not null, IsDeparture: false }
+                    && _target.CopyReasonAfter(migration) is { } reason)
+                    cursor.State = cursor.State.OrderAfter(migration, names.FullName, reason);
                 if (migration is { Before: null } or { RenamesTable: true, IsDeparture: false })
                     RepeatOrder(names.FullName, state);
                 break;
             case ChangeEntry { Migration: { Before.FullName: var followed } rename }
                 when state.TakesChangesOf(followed) && state.Tables[rename.Table.FullName].IsDue:
                 // Its later rows would have no table, so the target stands still before this transaction.
-                throw new TableRefusedException(followed, $"{followed} gets the name of a table that awaits its copy")
-                {
-                    IsExpected = true,
-                    CopyReason = "it gets the name of a table that awaits its copy",
-                };
+                throw TableRefusedException.CopyOf(followed, CopyReasons.NameAwaitsCopy);
             case ChangeEntry { Migration: { } migration, Table: { } names }:
                 cursor.State = state.PassOver(migration, names);
                 break;
@@ -221,7 +221,7 @@ internal sealed class Follower(TargetCursor cursor)
             _migrated.Add(names.FullName);
             var changesRows = MigratedRows.Change(migration) || (migration.RenamesTable && !_target.Abilities.ComparesRows);
             if (_orders.Exists(it => it.Tables?.Contains(names.FullName) == true)
-                || (isWritten && changesRows && _target.NeedsRows(migration)))
+                || (isWritten && changesRows && _target.CopyReasonAfter(migration) is not null))
                 _unfilled.Add(names.FullName);
         }
         if (entry is CopyEntry { Tables: { } ordered })
@@ -252,8 +252,8 @@ internal sealed class Follower(TargetCursor cursor)
     private void RepeatOrder(string name, TargetState before)
     {
         if (_orders.Find(it => it.Tables?.Contains(name) == true) is { } order)
-            cursor.State = cursor.State.Order([name], order.Reason);
-        else if (before.Tables.GetValueOrDefault(name) is { IsDue: true, HasConsent: true, Reason: { } reason })
+            cursor.State = cursor.State.Order([name], CopyReasons.Of(order));
+        else if (before.Tables.GetValueOrDefault(name) is { HasConsent: true, CopyReason: { } reason })
             cursor.State = cursor.State.Order([name], reason);
     }
 

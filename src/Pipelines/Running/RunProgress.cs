@@ -87,12 +87,13 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
 
     /// <summary>Adds an event to the history and the log, unless it repeats the last one.</summary>
     /// <param name="level">Null if the log has the event already.</param>
-    public void Note(string kind, Remedy message, NoticeLevel? level = NoticeLevel.Info)
+    public void Note(string kind, Remedy message, NoticeLevel? level = NoticeLevel.Info, string? reasonCode = null)
     {
         var text = TextOf(message);
         var happened = new PipelineEvent(time.GetUtcNow(), kind, text[..Math.Min(text.Length, MaxEventLength)])
         {
             Commands = message.Commands is [] ? null : message.Commands,
+            ReasonCode = reasonCode,
         };
         if (Summary.History is [.., var last] && (last.Kind, last.Text) == (kind, happened.Text))
             return;
@@ -303,6 +304,7 @@ internal sealed class RunProgress(TimeProvider time, Action<Notice> log) : ICopy
                 _ => PipelineTable.Waiting,
             },
             Reason = table.Value.Reason,
+            ReasonCode = table.Value.CopyReason?.Code,
             Fix = table.Value.Phase == TablePhase.SetAside ? table.Value.Remedy : null,
             Commands = table.Value.Phase == TablePhase.SetAside ? table.Value.Commands : null,
             CopiedRows = copy?.Rows,

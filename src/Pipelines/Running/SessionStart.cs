@@ -66,7 +66,7 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         {
             // The address may now lead to another database, whose rows are not the pipeline's.
             var emptied = new TargetState { RepairId = earlier.RepairId, HasCopied = earlier.HasCopied };
-            return new(parts, policy, progress, end, emptied.Order(null, "the target has lost its position"));
+            return new(parts, policy, progress, end, emptied.Order(null, CopyReasons.LostPosition));
         }
 
         progress.Await(TargetRun.TakeoverStep);
@@ -74,7 +74,7 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         if (!isReplaced && await parts.TakeOver(cancellation) is { } taken)
         {
             var known = taken.Tables.Aggregate(new TargetState(), (state, table) => state.Meet(table))
-                .Order(taken.Unfinished, "it was not complete before the upgrade") with
+                .Order(taken.Unfinished, CopyReasons.Upgraded) with
             { HasCopied = true };
             var cursor = new TargetCursor(parts, policy, progress, taken.Position, known);
             await cursor.MoveAsync(taken.Position, hasNewState: true, cancellation);
@@ -85,7 +85,7 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         // A restored one can have lost its history, and have been deleted after the restore point.
         var ownsAll = parts.Target.MayBeOwn || !repairs.Any(it => it.IsOfRestore);
         var first = new TargetState { RepairId = repairs is [.., var last] ? last.Id : 0, OwnsAll = ownsAll };
-        return new(parts, policy, progress, end, first.Order(null, "the initial copy"));
+        return new(parts, policy, progress, end, first.Order(null, CopyReasons.Initial));
     }
 
     private async Task<TargetState> UnderCastsAsync(TargetState state, CancellationToken cancellation)
@@ -94,13 +94,13 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
             return state;
         var written = state.NamesOf(table => table.TakesChanges || table.PassedFrom is not null);
         var recast = await parts.Recast(written, cancellation);
-        return state.Order(recast, "its cast rules have changed") with { Casts = parts.Casts };
+        return state.Order(recast, CopyReasons.CastsChanged) with { Casts = parts.Casts };
     }
 
     private TargetState WithoutKeptData(TargetState state)
     {
         var tables = parts.Kept?.Released.Keys.Where(state.TakesChangesOf).ToList();
-        return tables is [_, ..] && parts.Cutover is null ? state.Order(tables, "drops are now allowed") : state;
+        return tables is [_, ..] && parts.Cutover is null ? state.Order(tables, CopyReasons.DropsAllowed) : state;
     }
 
     private async Task RelocateAsync(TargetCursor cursor, CancellationToken cancellation)
@@ -123,8 +123,7 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
             return;
         }
 
-        cursor.State = cursor.State.Order(null, "the journal does not have the changes after the target's position",
-            isConsent: parts.Deletions.HealsGaps);
+        cursor.State = cursor.State.Order(null, CopyReasons.JournalGap, isConsent: parts.Deletions.HealsGaps);
         var place = cursor.MayRewind ? end : await FindAgainAsync(own, end, cancellation);
         if (place.Era != end.Era)
             throw cursor.Rewound("its capture has just continued with the consent of another pipeline");
@@ -147,17 +146,17 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         TargetCursor cursor, TableRefusedException refused, CancellationToken cancellation)
     {
         var (state, table) = (cursor.State, refused.Table);
+        var reason = refused.CopyReason with { Clause = progress.Redact(refused.CopyReason.Clause) };
         if (refused.IsOfMigration)
             return refused.FurtherTables.Where(state.Follows).Prepend(table)
-                .Aggregate(state, (ordered, name) => ordered.OrderAtOnce(name, progress.Redact(refused.CopyReason)));
+                .Aggregate(state, (ordered, name) => ordered.OrderAtOnce(name, reason));
         if (refused.IsExpected)
-            return state.Order([table], refused.CopyReason, isConsent: false);
-
+            return state.Order([table], reason, isConsent: false);
 
         // A table that is not due was refused outside a copy, so the copy is tried only once.
         var isStreamedRow = refused.InnerException is SinkRecordException && !state.Due.Contains(table);
         if (isStreamedRow && await _search.HasMigrationAsync(table, cursor.Position, cancellation))
-            return state.OrderAtOnce(table, "the target has refused a row before a further migration");
+            return state.OrderAtOnce(table, CopyReasons.RefusedRow);
         var remedy = refused.Remedy ?? PipelineTable.Resync(policy.Pipeline, table);
         if (!policy.SetsAside || state.Tables.GetValueOrDefault(table)?.Phase == TablePhase.SetAside)
             throw new ConnectorException(refused.Message, remedy, refused)

@@ -90,7 +90,7 @@ internal sealed class SampleRun(ScratchPlace place)
             [.. changes.Select(change => change.Migration).OfType<Migration>().Where(it => !it.IsDeparture)];
         try
         {
-            var needsRows = migrations.Exists(it => it.After is not null && Target.NeedsRows(it));
+            var needsRows = migrations.Exists(it => it.After is not null && Target.CopyReasonAfter(it) is not null);
             await CommitAsync(changes, cancellation);
             if (!needsRows)
                 return false;

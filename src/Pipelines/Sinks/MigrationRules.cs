@@ -29,7 +29,7 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
         : context.Deletions with { AllowsDrops = null, Policies = new(), PredatesDrops = true };
     private readonly Alterations _abilities =
         FollowedAlterations.OfStore(limits?.Alters ?? Alterations.Extensions, context.Deletions);
-    private readonly HashSet<string> _outdated = [];
+    private readonly Dictionary<string, CopyReason> _outdated = [];
 
     /// <summary>The outdated tables whose rows may have other keys, or may be gone without events.</summary>
     private readonly HashSet<string> _rekeyed = [];
@@ -42,11 +42,9 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     /// <summary>The <see cref="ITableCopy.Overwritten"/> tables of the copy that has begun.</summary>
     public HashSet<string> Overwritten { get; set; } = [];
 
-    /// <summary>Has the target stand still before the open transaction, until a table is copied.</summary>
-    public static TableRefusedException CopyFirst(string table) =>
-        new(table, $"table {table} is copied again after a migration") { IsOfMigration = true };
-
-    public bool IsOutdated(string table) => _outdated.Contains(table) && !Overwritten.Contains(table);
+    /// <summary>Why a table gets no change until its copy; null if it gets them.</summary>
+    public CopyReason? WhyOutdated(string table) =>
+        Overwritten.Contains(table) ? null : _outdated.GetValueOrDefault(table);
 
     /// <summary>Whether a table's next copy may delete nothing, and so cannot stand for the source's deletes.</summary>
     public bool MayKeepRows(JournalTable table) => MayKeepRowsIn(context, _rule, table);
@@ -73,13 +71,13 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
         owners.Tables.Where(it => Known.Of(it.Names.FullName)?.FormerTables.Contains(table) == true);
 
     /// <summary>A stop is waived for a table without rows, which is then copied.</summary>
-    public bool NeedsRows(Migration migration) => migration is { After: not null, IsDeparture: false }
-        && StepOf(migration) is TargetStep.Copy or TargetStep.Stop;
+    public CopyReason? CopyReasonAfter(Migration migration) => migration is not { After: not null, IsDeparture: false }
+        ? null : StepOf(migration) is { Step: not TargetStep.Stop } chosen ? chosen.Reason : CopyReasons.NotInPlace;
 
     /// <summary>Before a migration is taken: whether the target is to rename its table.</summary>
     public bool RenamesInPlace(Migration migration) =>
         migration is { RenamesTable: true, IsDeparture: false, Before.FullName: var former }
-        && !NeedsRows(migration) && !_outdated.Contains(former);
+        && CopyReasonAfter(migration) is null && !_outdated.ContainsKey(former);
 
     /// <summary>Whether the stored rows have their columns' names, and the table's own key among them.</summary>
     public bool HasPlainRecords(Migration migration) => HasPlainRecordsIn(context.Capture, migration);
@@ -97,8 +95,10 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     /// <exception cref="TableRefusedException">The table keeps rows that never had them, so it is copied.</exception>
     public bool Fills(JournalTable table, Migration migration)
     {
-        var fills = StepOf(migration) == TargetStep.Fill;
-        return fills && MayKeepRows(table) ? throw CopyFirst(table.FullName) : fills;
+        var fills = StepOf(migration).Step == TargetStep.Fill;
+        if (fills && MayKeepRows(table))
+            throw TableRefusedException.CopyFirst(table.FullName, CopyReasons.KeptRows);
+        return fills;
     }
 
     /// <summary>Takes a migration of a followed table. Returns whether the table is to be altered now.</summary>
@@ -112,11 +112,8 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
             owners.Retire(name, TableFate.Dropped); // An empty table that becomes a partition needs no consent.
         else
             await Drops.TakeAsync(new(migration.Before?.FullName ?? name), migration, cancellation);
-        if (migration.After is { } after && !NeedsRows(migration) && Drops.ReusesName(after))
-            throw new TableRefusedException(name, $"table {name} reuses the name of a dropped column")
-            {
-                IsOfMigration = true,
-            };
+        if (migration.After is { } after && CopyReasonAfter(migration) is null && Drops.ReusesName(after))
+            throw TableRefusedException.CopyFirst(name, CopyReasons.ReusedName);
         var isCopiedToNewName = migration.RenamesTable && !RenamesInPlace(migration);
         if (migration.Before is { } before && (migration.After is null || isCopiedToNewName))
         {
@@ -126,12 +123,13 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
             await owners.StoreAsync(cancellation);
         }
         await Known.NoteAsync([migration], copied: [], cancellation);
-        var awaitsCopy = isCopiedToNewName || NeedsRows(migration);
-        if (awaitsCopy)
-            _outdated.Add(name);
-        if (awaitsCopy && !MigratedRows.KeepKeys(migration))
-            _rekeyed.Add(name);
-        return !IsOutdated(name) && Drops.Followed(migration).Changes.HasAny(OfDefinition);
+        if ((CopyReasonAfter(migration) ?? (isCopiedToNewName ? CopyReasons.NotRenamed : null)) is { } reason)
+        {
+            _outdated.TryAdd(name, reason);
+            if (!MigratedRows.KeepKeys(migration))
+                _rekeyed.Add(name);
+        }
+        return WhyOutdated(name) is null && Drops.Followed(migration).Changes.HasAny(OfDefinition);
     }
 
     /// <summary>Takes the migrations that a copy makes up for. Call it before the copy claims its places.</summary>
@@ -215,14 +213,14 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
     }
 
     /// <summary>Settings choose keys by names, so a rename may give the stored rows other ones.</summary>
-    public static TargetStep StepIn(
+    public static ChosenStep StepIn(
         ConnectorConfig capture, Migration migration, Alterations abilities, DeletionRule rule)
     {
         var mayChangeRows = migration.RenamesTable && !HasPlainRecordsIn(capture, migration);
         return CheapestStep.For(migration.Changes, mayChangeRows ? Alterations.None : abilities, rule);
     }
 
-    private TargetStep StepOf(Migration migration) => StepIn(context.Capture, migration, _abilities, _rule);
+    private ChosenStep StepOf(Migration migration) => StepIn(context.Capture, migration, _abilities, _rule);
 
     /// <summary>Its truncate has been decided already, and leaves an empty table.</summary>
     private bool IsDroppedCollection(string table) =>

@@ -1,5 +1,7 @@
 using Millrace.Client;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Sinks;
@@ -15,7 +17,7 @@ internal sealed partial class SinkTarget
     {
         if (_altered.Select(topic => _notes[topic].Rename).FirstOrDefault(it => it?.ConflictsWith(migration) == true)
             is { } rename)
-            throw MigrationRules.CopyFirst(rename.From.Names.FullName);
+            throw TableRefusedException.CopyFirst(rename.From.Names.FullName, CopyReasons.NotRenamed);
     }
 
     /// <param name="later">The changes that are known to follow in the transaction.</param>
@@ -26,7 +28,7 @@ internal sealed partial class SinkTarget
         await FlushAsync(isFinal: true, cancellation);
         if (await PlanRenameAsync(former, table, cancellation) is not { } rename
             || later.Any(change => rename.ConflictsWith(change.Migration)))
-            throw MigrationRules.CopyFirst(former);
+            throw TableRefusedException.CopyFirst(former, CopyReasons.NotRenamed);
         var topic = rename.From.Names.Topic;
         var noted = _notes[topic];
         _notes[topic] = noted with { IsAltering = true, Rename = rename };
@@ -35,17 +37,17 @@ internal sealed partial class SinkTarget
         if (rename.TableId is null)
         {
             if (!await TryMoveRowsAsync(rename, table, cancellation))
-                throw MigrationRules.CopyFirst(former);
+                throw TableRefusedException.CopyFirst(former, CopyReasons.NotRenamed);
         }
         else if (!await TryRenameAsync(rename, cancellation))
         {
             _notes[topic] = noted;
             await _progress.NoteAsync(cancellation);
-            throw MigrationRules.CopyFirst(former);
+            throw TableRefusedException.CopyFirst(former, CopyReasons.NotRenamed);
         }
         await Rules.Drops.MoveAsync(rename, cancellation);
         if (Rules.Drops.ReusesName(migration.Table))
-            throw MigrationRules.CopyFirst(former);
+            throw TableRefusedException.CopyFirst(former, CopyReasons.ReusedName);
         _claimed.Remove(former);
         await _places.AddAsync([NameOf(table)], cancellation);
         await AssignAsync([table.Topic], cancellation);

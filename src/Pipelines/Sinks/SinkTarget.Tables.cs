@@ -2,6 +2,7 @@ using Millrace.Client;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
@@ -22,9 +23,8 @@ internal sealed partial class SinkTarget
 
     private MigrationRules Rules => field ??= new(_context, _owners, Tables?.Limits, CountAsync);
 
-    public bool NeedsRows(Migration migration) => KeepsHistory
-        ? !migration.IsDeparture && CheapestStep.For(migration.Changes, FollowedAlterations.OfHistory) == TargetStep.Copy
-        : Rules.NeedsRows(migration);
+    public CopyReason? CopyReasonAfter(Migration migration) => !KeepsHistory ? Rules.CopyReasonAfter(migration)
+        : migration.IsDeparture ? null : CheapestStep.For(migration.Changes, FollowedAlterations.OfHistory).Reason;
 
     public bool IsHalfAltered(string table) => _halfAltered.Contains(table);
 
@@ -85,7 +85,7 @@ internal sealed partial class SinkTarget
         var rewritesRows = tables?.HasNamesInRows == true
             && migration.Changes.HasAny(Alterations.RenameColumn | Alterations.FillColumn);
         if (rewritesRows && !Rules.HasPlainRecords(migration))
-            throw MigrationRules.CopyFirst(table.FullName);
+            throw TableRefusedException.CopyFirst(table.FullName, CopyReasons.NotInPlace);
         var after = WithNotes(_records.Describe(table, migration.Table, change.Record), table);
         var renamed = migration.Kept.Where(it => it.Old.Name != it.New.Name && after.Row?.IndexOf(it.New.Name) >= 0);
         after = after with { Renames = renamed.ToDictionary(it => it.Old.Name, it => it.New.Name) };
@@ -96,7 +96,7 @@ internal sealed partial class SinkTarget
                 && after.Renames.Keys.Any(former => migration.Table.Find(former) is not null);
             if (tables is null || reusesName || _records.FillOf(table, migration, change) is not { } values
                 || !await tables.CanFillAsync(after, values, cancellation))
-                throw MigrationRules.CopyFirst(table.FullName);
+                throw TableRefusedException.CopyFirst(table.FullName, CopyReasons.NotInPlace);
             after = after with { Fill = await NumberFillAsync(table, values, cancellation) };
         }
         var isAltered = false;
@@ -110,11 +110,7 @@ internal sealed partial class SinkTarget
                 async () => isAltered = await tables.TryAlterAsync(after, migration, cancellation), cancellation);
         }
         if (!isAltered)
-            throw new TableRefusedException(table.FullName, $"the target cannot alter table {table.FullName}")
-            {
-                IsOfMigration = true,
-                CopyReason = "the target cannot alter it in place",
-            };
+            throw TableRefusedException.CopyFirst(table.FullName, CopyReasons.NotInPlace);
         await _writer.OpenAsync([], cancellation);
         if (after.Fill is not null)
             await AdvanceOffsetAsync(table, cancellation);

@@ -165,10 +165,11 @@ internal sealed partial class SinkTarget : ITarget
 
     private bool TakesRowsOf(JournalTable table, IEnumerable<ChangeEntry> rows)
     {
-        var isOutdated = Rules.IsOutdated(table.FullName);
-        if (isOutdated && _owners.IsKnown(PlaceOf(table)) && (Rules.MayKeepRows(table) || !TrySkip(table, rows)))
-            throw MigrationRules.CopyFirst(table.FullName);
-        return !isOutdated;
+        if (Rules.WhyOutdated(table.FullName) is not { } reason)
+            return true;
+        if (_owners.IsKnown(PlaceOf(table)) && (Rules.MayKeepRows(table) || !TrySkip(table, rows)))
+            throw TableRefusedException.CopyFirst(table.FullName, reason);
+        return false;
     }
 
     /// <summary>Returns whether the copy of an outdated table can stand for these changes.</summary>

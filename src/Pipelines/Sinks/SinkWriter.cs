@@ -5,6 +5,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Sinks;
@@ -206,11 +207,7 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
         if (!MigrationProperties.AreProvided(context.Capture.Given) || !HasGotAllColumns(record.Partition.Topic))
             return;
         var table = _tables[record.Partition.Topic].FullName;
-        throw new TableRefusedException(table, $"the target lacks a column of table {table}")
-        {
-            IsOfMigration = true,
-            CopyReason = "the target lacks one of its columns",
-        };
+        throw TableRefusedException.CopyFirst(table, CopyReasons.MissingColumn);
     }
 
     /// <summary>A higher version is harmless only if it is that of a later change, which is read again.</summary>

@@ -8,6 +8,7 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Connect.Transforms;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
@@ -44,7 +45,7 @@ internal sealed class TableRecords(ISink sink, ConnectorConfig config, TargetCon
             return new(table.FullName, $"table {table.FullName} is copied again: {failure.Reason}")
             {
                 IsExpected = true,
-                CopyReason = "the target has refused a change that lacks an unchanged large value",
+                CopyReason = CopyReasons.MissingValue,
             };
         var key = Encoding.UTF8.GetString(ChangeEvent.PayloadOf(failure.Raw.Key));
         var reason = (failure.Field is null ? "" : $"column {failure.Field}: ") + failure.Reason;

@@ -2,6 +2,7 @@ using System.Text.Json.Serialization;
 using Millrace.Base.Config;
 using Millrace.Connect;
 using Millrace.Connect.Runtime;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Products;
 
 namespace Millrace.Pipelines.Status;
@@ -115,6 +116,14 @@ public sealed record PipelineTable(string Name, string? Topic)
     /// <summary>Why it is copied or set aside.</summary>
     public string? Reason { get; init; }
 
+    /// <summary>While it needs a copy, the stable code of <see cref="Reason"/>.</summary>
+    public string? ReasonCode
+    {
+        // The stored report of an earlier release has only the clause.
+        get => field ?? (Reason is null || State is SetAside or NotFollowed ? null : CopyReasons.Other.Code);
+        init;
+    }
+
     /// <summary>What brings back a table that is set aside.</summary>
     public string? Fix { get; init; }
 
@@ -150,6 +159,10 @@ public sealed record PipelineTable(string Name, string? Topic)
 /// <param name="Kind">copy, copied, ddl, repair, set_aside, retry, failure or verification.</param>
 public sealed record PipelineEvent(DateTimeOffset Time, string Kind, string Text)
 {
+    /// <summary>If it begins a copy, the stable code of the reason in its text.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? ReasonCode { get; init; }
+
     /// <summary>The commands in its text.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<RemedyCommand>? Commands { get; init; }

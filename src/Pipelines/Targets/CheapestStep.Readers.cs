@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Millrace.Pipelines.Core;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Targets;
@@ -6,34 +7,37 @@ namespace Millrace.Pipelines.Targets;
 // The steps of the readers that need more of a migration than its alterations.
 internal static partial class CheapestStep
 {
+    private static ChosenStep Republish => new(TargetStep.Fill, CopyReasons.Republished);
+
     /// <summary>The step of a table's topic. A fill publishes all rows again from the topic's own events.</summary>
-    public static TargetStep ForTopic(Migration migration)
+    public static ChosenStep ForTopic(Migration migration)
     {
         // Events with a key and events without one do not replace each other.
         if (migration.Before is { } before && (before.Key.Count == 0) != (migration.Table.Key.Count == 0))
-            return TargetStep.Copy;
+            return ChosenStep.Copy(CopyReasons.KeyChanged);
         if (!migration.IsBackfilled)
-            return TargetStep.Nothing;
-        return IsDerivedFromEvents(migration) ? TargetStep.Fill : TargetStep.Copy;
+            return new(TargetStep.Nothing);
+        return IsDerivedFromEvents(migration) ? Republish : ChosenStep.Copy(ReasonFor(migration.Changes));
     }
 
     /// <summary>The step of a topic that has only row events, and that its table keeps through a rename.</summary>
     /// <param name="hasPlainRows">Whether its format can be filled from its own events.</param>
-    public static TargetStep ForRowTopic(Migration migration, bool hasPlainRows = false)
+    public static ChosenStep ForRowTopic(Migration migration, bool hasPlainRows = false)
     {
         if (migration.Changes is Alterations.CreateTable or Alterations.DropTable or Alterations.RenameTable)
-            return TargetStep.Nothing;
+            return new(TargetStep.Nothing);
         if (ColumnsWithOtherJson(migration).Any())
-            return TargetStep.Copy;
+            return ChosenStep.Copy(CopyReasons.NotInPlace);
 
         // Its readers see no migration. They find a row by the text of its key, or else by that of all its values.
         var needingRows = migration.Table.Key.Count == 0 ? ~Alterations.AllowNull
             : Alterations.OfOldRows | Alterations.ChangeKey | Alterations.RearrangeKey | Alterations.RespellKey
                 | Alterations.RenameColumn | Alterations.RetypeColumn;
         if (!migration.Changes.HasAny(needingRows))
-            return TargetStep.Nothing;
+            return new(TargetStep.Nothing);
         var mayFill = hasPlainRows && migration.Table.Key.Count > 0;
-        return mayFill && IsDerivedFromEvents(migration) ? TargetStep.Fill : TargetStep.Copy;
+        return mayFill && IsDerivedFromEvents(migration) ? Republish
+            : ChosenStep.Copy(ReasonFor(migration.Changes & needingRows));
     }
 
     /// <summary>The columns whose values may get another text in events, even if their new type is wider.</summary>
@@ -55,7 +59,7 @@ internal static partial class CheapestStep
     }
 
     /// <summary>The step of a source's table in SQL.</summary>
-    public static TargetStep ForSql(Migration migration)
+    public static ChosenStep ForSql(Migration migration)
     {
         var table = migration.Table;
         var isOnlyRenamed = migration.Changes == Alterations.RenameTable;
@@ -64,7 +68,8 @@ internal static partial class CheapestStep
         // A definition without parts lacks keys and collations, so only the statement shows such a change.
         var isWhole = table.Parts is not null
             || (migration.Statement is { } sql ? !KeysOrCollations().IsMatch(sql) : isOnlyRenamed);
-        return padsValues || !isWhole ? TargetStep.Copy : For(migration.Changes, FollowedAlterations.OfSql);
+        var chosen = For(migration.Changes, FollowedAlterations.OfSql);
+        return padsValues || !isWhole ? ChosenStep.Copy(chosen.Reason ?? CopyReasons.NotInPlace) : chosen;
     }
 
     /// <summary>Whether a migration may not fit a pipeline's filters and names, so that it is left to a copy.</summary>

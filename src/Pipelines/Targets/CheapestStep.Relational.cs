@@ -51,47 +51,53 @@ internal sealed record RelationalFacts(DefinitionOrigin Origin)
 
 internal static partial class CheapestStep
 {
-    /// <summary>Whether a relational target needs a copy after it has applied a migration.</summary>
-    public static bool NeedsRows(Migration migration, RelationalFacts target) => LeavesIncomplete(migration, target)
-        || (target.NeedsKey && migration is { Before.Key.Count: 0, After.Key.Count: > 0 });
+    /// <summary>Why a relational target needs a copy after it has applied a migration; null if it does not.</summary>
+    public static CopyReason? CopyReasonAfter(Migration migration, RelationalFacts target)
+    {
+        var gainsKey = target.NeedsKey && migration is { Before.Key.Count: 0, After.Key.Count: > 0 };
+        return OmissionOf(migration, target) ?? (gainsKey ? CopyReasons.KeyChanged : null);
+    }
 
-    /// <summary>Whether the target's statements leave values or a part of the definition to a copy.</summary>
-    public static bool LeavesIncomplete(Migration migration, RelationalFacts target)
+    /// <summary>Why the target's statements leave values or a part of the definition to a copy; null if they do not.
+    /// </summary>
+    public static CopyReason? OmissionOf(Migration migration, RelationalFacts target)
     {
         if (migration is not { IsDeparture: false, After: not null })
-            return false;
+            return null;
         var lacksParts = ChangesParts(migration) && !target.TranslatesParts;
         return target.Origin switch
         {
-            DefinitionOrigin.Events => Exceeds(FollowedAlterations.OfEventTables),
-            DefinitionOrigin.SameProduct => Exceeds(FollowedAlterations.OfSameProduct) || target.LacksDetails,
-            _ when target.TranslatesColumns => lacksParts,
-            _ => Exceeds(FollowedAlterations.OfOtherProduct) || target.LacksDetails || ChangesDetails(migration) || lacksParts,
+            DefinitionOrigin.Events => Beyond(FollowedAlterations.OfEventTables),
+            DefinitionOrigin.SameProduct =>
+                Beyond(FollowedAlterations.OfSameProduct) ?? (target.LacksDetails ? CopyReasons.Incomplete : null),
+            _ when target.TranslatesColumns => lacksParts ? CopyReasons.Translated : null,
+            _ => Beyond(FollowedAlterations.OfOtherProduct)
+                ?? (target.LacksDetails || ChangesDetails(migration) || lacksParts ? CopyReasons.Translated : null),
         };
 
-        bool Exceeds(Alterations abilities) => For(migration.Changes, abilities) == TargetStep.Copy;
+        CopyReason? Beyond(Alterations abilities) => For(migration.Changes, abilities).Reason;
     }
 
     /// <summary>Why a target needs the source's whole definitions, which only a copy has; null if it does not.
     /// </summary>
-    public static string? DefinitionObstacleOf(Migration migration, RelationalFacts target)
+    public static CopyReason? DefinitionObstacleOf(Migration migration, RelationalFacts target)
     {
         if (target.NeedsKey || migration is not { IsDeparture: false, After: { } after })
             return null;
         if (target.NamesOtherEngine)
-            return "it has another engine than InnoDB";
+            return CopyReasons.OtherEngine;
         var isSameProduct = target.Origin == DefinitionOrigin.SameProduct;
         if (isSameProduct && ChildMigrations.MayConcernRelatives(migration))
-            return "a migration has changed a table that uses INHERITS";
+            return CopyReasons.Inherited;
         if (migration.Before is not { } before || (isSameProduct && migration.Statement is not null))
             return null;
         if (before.Key.Count > 0 && after.Key.Count == 0)
-            return "it has lost its key";
+            return CopyReasons.KeyLost;
         var mayPrecedeRows = migration.Kept.Any(it => it.New.IsRewritten && after.Key.Contains(it.New.Name));
         var hasOtherKey = migration.ChangesKey ? mayPrecedeRows || after.KeyName is null
             : before.KeyId is not null && (before.KeyName is null) != (after.KeyName is null);
         var promotesIndex = target.TakesParts && migration.PromotedIndex is not null && !mayPrecedeRows;
-        return target.NamesKeys && hasOtherKey && !promotesIndex ? "its key has changed" : null;
+        return target.NamesKeys && hasOtherKey && !promotesIndex ? CopyReasons.KeyChanged : null;
     }
 
     /// <summary>The earlier changes before which a target whose DDL commits can apply a migration.</summary>
@@ -107,40 +113,42 @@ internal static partial class CheapestStep
     }
 
     /// <summary>Why only a copy can make a migration; null if its statements are to be tried.</summary>
-    public static string? ObstacleOf(Migration migration, RelationalFacts target)
+    public static CopyReason? ObstacleOf(Migration migration, RelationalFacts target)
     {
-        if (migration.Problem is not null || target.Origin == DefinitionOrigin.Events)
-            return migration.Problem;
+        if (migration.Problem is { } problem)
+            return CopyReasons.Unreadable.Because(problem);
+        if (target.Origin == DefinitionOrigin.Events)
+            return null;
         if (migration.ReplacesKeys)
-            return "it gives the rows other keys";
+            return CopyReasons.KeysReplaced;
         if (target.Origin == DefinitionOrigin.OtherProduct)
             return TranslationObstacleOf(migration, target);
         if (!target.TakesParts || migration is not { Before: { } before, After: { } after })
             return null;
         if (!migration.ChangesKey && after.Key.Count > 0 && !before.KeyIds.SequenceEqual(after.KeyIds))
-            return "it reorders the key";
+            return CopyReasons.KeyChanged.Because("it reorders the key");
         var dropped = migration.DroppedDomainChecks.Select(it => it.Rule).ToList();
         var domains = (before.Uses ?? []).SelectMany(
             old => (after.Uses ?? []).Where(now => now.Id == old.Id || now.Name == old.Name), (old, now) => (old, now));
         return domains.All(it => RulesOf(before, it.old).SequenceEqual(RulesOf(after, it.now))) ? null
-            : "it changes a domain";
+            : CopyReasons.ChangedDomain;
 
         IEnumerable<string> RulesOf(TableDefinition table, UsedObject domain) =>
             (table.DomainRules ?? []).Except(dropped).Where(rule => rule.Domain == domain.Id).Select(rule => rule.Add);
     }
 
     /// <summary>A bare statement would replace the user's types, or lose the clauses that both products have.</summary>
-    private static string? TranslationObstacleOf(Migration migration, RelationalFacts target)
+    private static CopyReason? TranslationObstacleOf(Migration migration, RelationalFacts target)
     {
         if (target.AddsCascade)
-            return "it adds a cascading foreign key";
+            return CopyReasons.Translated.Because("it adds a cascading foreign key");
         if (target.SharedName is { } shared)
-            return $"two columns get the name {shared}";
+            return CopyReasons.Translated.Because($"two columns get the name {shared}");
         if (migration.Kept.FirstOrDefault(it => it.Old.Cast != it.New.Cast).New is { } column)
-            return $"column {column.Name} gains or loses a cast rule";
+            return CopyReasons.ConcernsCasts.Because($"column {column.Name} gains or loses a cast rule");
         var setsTypes = migration.Before is null || migration.Kept.Any(it => it.Old.Type != it.New.Type);
-        return (target.SharesClauses || setsTypes) && LeavesIncomplete(migration, target)
-            ? "its definition must be translated" : null;
+        return (target.SharesClauses || setsTypes) && OmissionOf(migration, target) is not null
+            ? CopyReasons.Translated : null;
     }
 
     /// <summary>Whether a bare statement would lack a default or NOT NULL.</summary>

@@ -1,3 +1,4 @@
+using Millrace.Pipelines.Core;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Targets;
@@ -18,6 +19,12 @@ internal enum TargetStep
     Stop,
 }
 
+/// <param name="Reason">Why the run then orders a copy; null if it orders none.</param>
+internal readonly record struct ChosenStep(TargetStep Step, CopyReason? Reason = null)
+{
+    public static ChosenStep Copy(CopyReason reason) => new(TargetStep.Copy, reason);
+}
+
 /// <summary>
 /// Chooses the cheapest step that leaves a target exact after a migration. A target may still fall back to a copy for
 /// what only its own catalog shows, such as a user's column of the same name. Pure.
@@ -26,12 +33,12 @@ internal static partial class CheapestStep
 {
     /// <param name="abilities">What the target can follow without the source's rows.</param>
     /// <param name="policy">Null for a target that needs no consent, or that checks it for each statement.</param>
-    public static TargetStep For(Alterations changes, Alterations abilities, DeletionRule? policy = null)
+    public static ChosenStep For(Alterations changes, Alterations abilities, DeletionRule? policy = null)
     {
         if (policy is not null)
         {
             if (changes.HasAny(DropsWith(Verdict.Ask, policy) & ~Alterations.DropGeneratedColumn))
-                return TargetStep.Stop;
+                return new(TargetStep.Stop);
             changes &= ~DropsWith(Verdict.Keep, policy);
 
             // A fill would also reach an archive's deleted rows, which never had the value.
@@ -39,13 +46,25 @@ internal static partial class CheapestStep
                 abilities &= ~Alterations.FillColumn;
         }
         if (changes == Alterations.None)
-            return TargetStep.Nothing;
+            return new(TargetStep.Nothing);
         if (changes.HasFlag(Alterations.DropTable))
-            return TargetStep.Alter;
+            return new(TargetStep.Alter);
         if (!abilities.HasFlag(changes))
-            return TargetStep.Copy;
-        return changes.HasAny(Alterations.FillColumn | Alterations.DeriveColumn) ? TargetStep.Fill : TargetStep.Alter;
+            return ChosenStep.Copy(ReasonFor(changes & ~abilities));
+        var fills = changes.HasAny(Alterations.FillColumn | Alterations.DeriveColumn);
+        return new(fills ? TargetStep.Fill : TargetStep.Alter);
     }
+
+    /// <summary>The weightiest reason among the alterations that a reader cannot follow.</summary>
+    public static CopyReason ReasonFor(Alterations unfollowed) => unfollowed switch
+    {
+        _ when unfollowed.HasFlag(Alterations.CreateTable) => CopyReasons.NewTable,
+        _ when unfollowed.HasAny(Alterations.OfOldRows) => CopyReasons.ChangedRows,
+        _ when unfollowed.HasAny(Alterations.ChangeKey | Alterations.RearrangeKey | Alterations.RespellKey) =>
+            CopyReasons.KeyChanged,
+        _ when unfollowed.HasFlag(Alterations.RenameTable) => CopyReasons.NotRenamed,
+        _ => CopyReasons.NotInPlace,
+    };
 
     private static Alterations DropsWith(Verdict verdict, DeletionRule policy)
     {

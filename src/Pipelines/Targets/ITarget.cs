@@ -65,8 +65,8 @@ internal interface ITarget : IAsyncDisposable
     /// </summary>
     Task<bool> MayWriteWhileActiveAsync(CancellationToken cancellation) => Task.FromResult(false);
 
-    /// <summary>Whether the target cannot derive what a migration does to the old rows.</summary>
-    bool NeedsRows(Migration migration);
+    /// <summary>Why the table needs a copy once the target has taken a migration; null if it needs none.</summary>
+    CopyReason? CopyReasonAfter(Migration migration);
 
     /// <summary>How far ahead it can apply a migration that the transaction of a switch may not hold.</summary>
     Precedence PrecedenceOf(Migration migration) => Precedence.None;
@@ -81,8 +81,8 @@ internal interface ITarget : IAsyncDisposable
     Task<IReadOnlyList<string>> LostAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyList<string>>([]);
 
-    /// <summary>Why a table counts as lost, as a clause for the pipeline's history; null if it was removed.</summary>
-    string? CopyReasonOf(string table) => null;
+    /// <summary>Why a table counts as lost; null if it was removed.</summary>
+    CopyReason? CopyReasonOf(string table) => null;
 
     /// <summary>Whether a table counts as lost only for an interrupted alteration, and so still has its rows.</summary>
     bool IsHalfAltered(string table) => false;
@@ -130,12 +130,23 @@ internal sealed class TableRefusedException(string table, string problem, Except
     /// <summary>The tables that would be refused next for the same reason, and so join that copy.</summary>
     public IReadOnlyList<string> FurtherTables { get; init; } = [];
 
-    /// <summary>Why that copy is needed, as a clause for the pipeline's history.</summary>
-    public string CopyReason { get; init; } = "a migration has changed its rows";
+    /// <summary>Why that copy is needed.</summary>
+    public CopyReason CopyReason { get; init; } = CopyReasons.ChangedRows;
 
     /// <summary>Has the run copy a table, without the user.</summary>
-    public static TableRefusedException CopyOf(string table, string reason) =>
-        new(table, $"table {table} is copied again: {reason}") { IsExpected = true, CopyReason = reason };
+    public static TableRefusedException CopyOf(string table, CopyReason reason) =>
+        new(table, $"table {table} is copied again: {reason.Clause}") { IsExpected = true, CopyReason = reason };
+
+    /// <summary>Has the target stand still before the open transaction, until a table is copied.</summary>
+    /// <param name="further">The <see cref="FurtherTables"/>.</param>
+    public static TableRefusedException CopyFirst(
+        string table, CopyReason reason, params IReadOnlyList<string> further) =>
+        new(table, $"table {table} is copied again: {reason.Clause}")
+        {
+            IsOfMigration = true,
+            CopyReason = reason,
+            FurtherTables = further,
+        };
 
     /// <summary>A table's name in the target is too long, or that of another table.</summary>
     public static TableRefusedException OfName(string name, string problem, string pipeline) => new(name, problem)

@@ -7,6 +7,7 @@ using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sources;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Pipelines.Topics.Formats;
 using Millrace.Schemas.Changes;
@@ -91,7 +92,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
             var table = described.Table.Names;
             var isWhole = described.Creation is { MayMissChanges: false } && !order.KeepsExtraRows(table.FullName)
                 && !_withOmissions.Contains(table.FullName);
-            var copied = routes.Assign(table) with { CopyReason = null, Dropped = [], HasNewKeys = false };
+            var copied = routes.Assign(table).OutdatedBy(null) with { Dropped = [], HasNewKeys = false };
             routes.Set(table.FullName, copied with { Origins = isWhole ? [] : null });
         }
         _awaitsCopy = order.Current.Any(table => routes.Find(table)?.IsOutdated == true);
@@ -167,7 +168,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
         var route = await RouteAsync(table, hasKey, cancellation);
         var lacksValues = record.Header(ChangeReader.UnchangedHeader) is not null;
         if (lacksValues && PlainEvent.OperationOf(record.ValueBytes.Own.Span) == 'c')
-            Outdate(table, "a row has got a new key without its large values");
+            Outdate(table, CopyReasons.MissingValue);
         if (!hasKey && await IsCompactedAsync(route.Topic, cancellation))
             record = record with { KeyBytes = NewFillerKey() };
         var encoded = Format.Encode(route.Topic, record);
@@ -207,13 +208,13 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
     {
         _counts.Skip(table, change.Record);
         var route = await RouteAsync(table, !change.Record.KeyBytes.IsNull, cancellation);
-        Outdate(table, "it was truncated, so its topic gets a delete for each former row");
+        Outdate(table, CopyReasons.Truncated);
         await AnnounceAsync(MigrationRecords.Truncate, change, route, cancellation);
     }
 
-    private void Outdate(JournalTable table, string reason)
+    private void Outdate(JournalTable table, CopyReason reason)
     {
-        routes.Set(table.FullName, routes.Assign(table) with { CopyReason = reason });
+        routes.Set(table.FullName, routes.Assign(table).OutdatedBy(reason));
         _awaitsCopy = true;
     }
 
@@ -247,7 +248,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
             else if (route.Partitions == 0)
             {
                 routes.Set(table.FullName, route with { Partitions = partitions });
-                Outdate(table, "its topic may have the rows of an earlier table of this name");
+                Outdate(table, CopyReasons.ReusedTopic);
             }
             await WarnOfOtherTopicAsync(table, route, cancellation);
         }

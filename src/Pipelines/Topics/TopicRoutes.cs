@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sources;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Tables;
@@ -18,8 +19,14 @@ internal sealed record TopicRoute(string Topic, int Partitions)
     /// <summary>Why the topic may differ from its table until the next copy; null if it does not.</summary>
     public string? CopyReason { get; init; }
 
+    /// <summary>The code of that reason; null if a release before 0.7.0 has stored it.</summary>
+    public string? CopyReasonCode { get; init; }
+
     [JsonIgnore]
     public bool IsOutdated => CopyReason is not null;
+
+    public TopicRoute OutdatedBy(CopyReason? reason) =>
+        this with { CopyReason = reason?.Clause, CopyReasonCode = reason?.Code };
 
     /// <summary>The names that columns have in earlier events, by which a new mask finds their values.</summary>
     public IReadOnlyList<RenamedColumn> Renamed { get; init; } = [];
@@ -116,6 +123,8 @@ internal sealed class TopicRoutes(ImmutableDictionary<string, TopicRoute> stored
         Remove(after.FullName);
         var dropped = route.Dropped.Union(migration.Dropped.Select(column => column.Name)).ToList();
         var reusesName = migration.Added.Any(column => dropped.Contains(column.Name));
+        if (reusesName && !route.IsOutdated)
+            route = route.OutdatedBy(CopyReasons.ReusedName);
         Set(after.FullName, route with
         {
             Renamed = [.. earlier.Union(renamed)],
@@ -123,7 +132,6 @@ internal sealed class TopicRoutes(ImmutableDictionary<string, TopicRoute> stored
             HasNewKeys = route.HasNewKeys || !before.HasKeysOf(after)
                 || CheapestStep.ColumnsWithOtherJson(migration).Intersect(after.Key).Any(),
             Origins = ColumnOrigin.After(migration, route.Origins),
-            CopyReason = route.CopyReason ?? (reusesName ? "a new column has a dropped one's name" : null),
         });
     }
 }

@@ -13,6 +13,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Running;
 using Millrace.Pipelines.Targets;
@@ -167,8 +168,8 @@ internal sealed class TopicsTarget : ITarget
             _output.NoteMove();
         }, cancellation);
 
-    public bool NeedsRows(Migration migration) =>
-        (_rows is null ? CheapestStep.ForTopic(migration) : CheapestStep.ForRowTopic(migration)) != TargetStep.Nothing;
+    public CopyReason? CopyReasonAfter(Migration migration) =>
+        (_rows is null ? CheapestStep.ForTopic(migration) : CheapestStep.ForRowTopic(migration)).Reason;
 
     public async Task<IReadOnlyList<string>> LostAsync(
         IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
@@ -179,7 +180,8 @@ internal sealed class TopicsTarget : ITarget
         return [.. lost.Union(_rows?.FindOutdated(tables) ?? [])];
     }
 
-    public string? CopyReasonOf(string table) => _rows?.Routes.Find(table)?.CopyReason;
+    public CopyReason? CopyReasonOf(string table) =>
+        _rows?.Routes.Find(table) is { } route ? CopyReasons.Stored(route.CopyReasonCode, route.CopyReason) : null;
 
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {

@@ -39,7 +39,7 @@ internal static class SqlForecast
     public static Cost Of(Migration migration) => CheapestStep.ForSql(migration) switch
     {
         _ when migration.After is null => Cost.Alter with { Reason = "drops its stored rows" },
-        TargetStep.Copy => Cost.Copy("SQL's table cannot make this change in place"),
+        { Reason: { } reason } => Cost.Copy(reason),
         _ when migration.Added.Any(column => column.Generated is not null) =>
             Cost.Unknown("the table is copied if its events have the generated column"),
         _ when migration.Table.Key.Count == 0 && migration.Changes.HasAny(OfKeylessRows) =>
@@ -48,8 +48,8 @@ internal static class SqlForecast
             Cost.Unknown("the column's type in SQL decides whether the table is altered or copied"),
         _ when InheritedCollations.RedefinesText(migration) =>
             Cost.Unknown("the table is copied if the column has another collation than the table's default"),
-        TargetStep.Nothing => Cost.Nothing,
-        TargetStep.Fill => Cost.Fill,
+        { Step: TargetStep.Nothing } => Cost.Nothing,
+        { Step: TargetStep.Fill } => Cost.Fill,
         _ => Cost.Alter,
     };
 }

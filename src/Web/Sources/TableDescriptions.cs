@@ -36,7 +36,7 @@ internal sealed class TableDescriptions(DatabaseFacts facts)
     public CapturedTable? After(Migration migration, ChangeEntry entry, CapturedTable stored)
     {
         if (migration is not { Before: { } before, After: { } after }
-            || CheapestStep.ForSql(migration) == TargetStep.Copy
+            || CheapestStep.ForSql(migration).Step == TargetStep.Copy
             || entry.Table is not { } names || stored.Columns.Any(column => before.Find(column.Name) is null))
             return null;
 

@@ -84,7 +84,7 @@ internal sealed class TablesTarget : ITarget
                 Durable = position;
         });
 
-    public bool NeedsRows(Migration migration) => false;
+    public CopyReason? CopyReasonAfter(Migration migration) => null;
 
     /// <summary>After ALTER TABLE, the store lacks the values of some column.</summary>
     public Task<IReadOnlyList<string>> LostAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
@@ -116,9 +116,6 @@ internal sealed class TablesTarget : ITarget
         return default;
     }
 
-    private static TableRefusedException CopyOf(string table, string reason) =>
-        new(table, $"table {table} is copied again: {reason}") { IsOfMigration = true, CopyReason = reason };
-
     private async Task GuardAsync(Func<Task> write)
     {
         try
@@ -128,7 +125,7 @@ internal sealed class TablesTarget : ITarget
         }
         catch (MissingRowException missing)
         {
-            throw CopyOf(missing.Table, "a change does not fit its stored rows");
+            throw TableRefusedException.CopyFirst(missing.Table, CopyReasons.MissingRow);
         }
         finally
         {
@@ -167,7 +164,8 @@ internal sealed class TablesTarget : ITarget
 
     private async Task<ChangeDecoder> NewDecoderAsync(string name, CancellationToken cancellation)
     {
-        var table = _tables.GetValueOrDefault(name) ?? throw CopyOf(name, "the source has a new table");
+        var table = _tables.GetValueOrDefault(name)
+            ?? throw TableRefusedException.CopyFirst(name, CopyReasons.NewTable);
         await EnsureTopicsAsync([table], cancellation);
         return _decoders[name] = new ChangeDecoder(table, _describer.HasDocuments);
     }
@@ -179,12 +177,15 @@ internal sealed class TablesTarget : ITarget
         var stored = Remove(name);
         if (migration.After is null)
             return new TableDefined(name, Definition: null);
-        var table = _describer.After(migration, entry, stored ?? throw CopyOf(name, "the source has a new table"))
-            ?? throw CopyOf(name, "a migration may have changed its rows");
+        if (stored is null)
+            throw TableRefusedException.CopyFirst(name, CopyReasons.NewTable);
+        var table = _describer.After(migration, entry, stored) ?? throw TableRefusedException.CopyFirst(
+            name, CheapestStep.ForSql(migration).Reason ?? CopyReasons.NotInPlace);
         if (migration.RenamesTable)
             await EnsureTopicsAsync([table], cancellation);
         var fill = !migration.Changes.HasFlag(Alterations.FillColumn) ? null
-            : FillOf(migration, table) ?? throw CopyOf(name, "a new column's default does not fit its type here");
+            : FillOf(migration, table) ?? throw TableRefusedException.CopyFirst(
+                name, CopyReasons.NotInPlace.Because("a new column's default does not fit its type here"));
         return Defined(name, _tables[table.FullName] = table) with { Fill = fill };
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
@@ -52,7 +53,8 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
         await StoreAsync(new(_open, new(position, state ?? _claimed.Checkpoint!.State)));
     }
 
-    public bool NeedsRows(Migration migration) => migration.IsBackfilled && world.Bug != PipelineBug.RewriteIsIgnored;
+    public CopyReason? CopyReasonAfter(Migration migration) =>
+        migration.IsBackfilled && world.Bug != PipelineBug.RewriteIsIgnored ? CopyReasons.ChangedRows : null;
 
     /// <summary>Like a real target, it commits its DDL before it loads rows, unless the copy is atomic.</summary>
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)

@@ -78,7 +78,7 @@ internal sealed class MySqlMigrator(
                 await RunAsync(run, step, cancellation);
             throw LeftToCopy(run, "it was interrupted");
         }
-        if (!Pipeline.NeedsCopy(run.Migration) && await Pipeline.AwaitsCopyAsync(run.Name, cancellation))
+        if (Pipeline.CopyReasonAfter(run.Migration) is null && await Pipeline.AwaitsCopyAsync(run.Name, cancellation))
             throw LeftToCopy(run, "its table awaits a copy");
     }
 }

@@ -17,9 +17,6 @@ namespace Millrace.Connect.Cdc.Kinds;
 /// </summary>
 internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
 {
-    public const string UnloggedReason = "the source's log lacks rows";
-    public const string UnfinishedReason = "a snapshot was not finished";
-
     private readonly ConnectorConfig _config = context.Config;
     private readonly List<RepairRequest> _requests = RepairRequest.AllOf(context.Config.All);
     private readonly List<JournalEntry> _notes = [];
@@ -67,7 +64,10 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
             return queue;
         var tables = queue.Tables.ToLookup(read => read.IsRequired);
         foreach (var same in tables[true].GroupBy(it => it is { IsAttach: true, Select: null } ? it.Filter : null))
-            copy(new CopyEntry([.. same.Select(read => read.Table).Distinct()], UnloggedReason) { Bounds = same.Key });
+        {
+            var order = CopyEntry.Of([.. same.Select(read => read.Table).Distinct()], CopyCause.UnloggedRows);
+            copy(order with { Bounds = same.Key });
+        }
         return queue with { Tables = [.. tables[false]] };
     }
 
@@ -144,17 +144,15 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
 
         IsRewound = rewind is not null;
         context.Log($"{missing.As("missing")}: the affected tables are copied again");
-        if (doubt is not null)
-            Copy(new CopyEntry(Tables: null, $"{missing}. {doubt}") { Cause = CopyCause.PossibleRestore });
-        else
-            Copy(_isPositionLost ? null : [.. gaps.SelectMany(gap => gap.Tables ?? []).Distinct()], missing);
+        List<string>? tables = _isPositionLost ? null : [.. gaps.SelectMany(gap => gap.Tables ?? []).Distinct()];
+        Copy(doubt is null ? new CopyEntry(tables, missing) { Cause = CopyCause.Gap }
+            : new CopyEntry(Tables: null, $"{missing}. {doubt}") { Cause = CopyCause.PossibleRestore });
     }
 
     /// <param name="tables">Full names; null for all.</param>
-    /// <param name="reason">A clause for the pipeline's history.</param>
-    public void Copy(IReadOnlyList<string>? tables, string reason) => Copy(new CopyEntry(tables, reason));
+    public void Copy(IReadOnlyList<string>? tables, CopyCause cause) => Copy(CopyEntry.Of(tables, cause));
 
-    public void Copy(CopyEntry order)
+    private void Copy(CopyEntry order)
     {
         var ordered = _notes.OfType<CopyEntry>().Where(copy => copy.Bounds is null)
             .SelectMany(copy => copy.Tables ?? []);
@@ -183,14 +181,14 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
             await KeepPositionAsync(cancellation);
         if (_beginning == Beginning.Takeover)
         {
-            Copy([.. start.Queue.Tables.Select(read => read.Table).Distinct()], UnfinishedReason);
+            Copy([.. start.Queue.Tables.Select(read => read.Table).Distinct()], CopyCause.UnfinishedSnapshot);
             var faults = start.Queue.Faults?.Where(it => it.Repair is FaultRepair.Read or FaultRepair.Sweep) ?? [];
-            Copy([.. faults.SelectMany(fault => fault.Tables).Distinct()], UnloggedReason);
+            Copy([.. faults.SelectMany(fault => fault.Tables).Distinct()], CopyCause.UnloggedRows);
             start = start with { Queue = start.Queue with { Tables = [], Faults = null } };
         }
         start = start with { Queue = WithoutRequired(start.Queue, _notes.Add) };
         if (journal.Facts.WasUnlogged)
-            Copy(null, "the source has run without logging its changes");
+            Copy(new CopyEntry(null, "the source has run without logging its changes") { Cause = CopyCause.Gap });
 
         // No reader can be at a new origin without copying every table.
         if (_hasOrigin)

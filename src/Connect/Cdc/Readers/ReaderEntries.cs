@@ -114,12 +114,11 @@ internal sealed class ReaderEntries(
         if (isSwap && after is not null && _definitions.GetValueOrDefault(table.FullName) is { } former)
             _masks?.RequireAfterGap([former], [after]);
         if (isSwap)
-            return [new CopyEntry([table.FullName], "a schema-change tool has replaced it")];
+            return [CopyEntry.Of([table.FullName], CopyCause.ReplacedTable)];
         if (after is null)
             return [Published(_departure ?? change, new Migration(migration.Product, before, null))];
         var creation = new Migration(migration.Product, null, after) { Prerequisites = migration.Prerequisites };
-        return [new CopyEntry([table.FullName], "a rename has brought it into the selection"),
-            Published(change, creation)];
+        return [CopyEntry.Of([table.FullName], CopyCause.RenamedIntoSelection), Published(change, creation)];
 
         TableDefinition? Selected(TableDefinition? it) => it is not null && own.Selects(it.FullName) ? it : null;
     }

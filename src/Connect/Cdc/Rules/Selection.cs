@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Text;
 using Millrace.Base.Config;
 using Millrace.Connect.Config;
-using Millrace.Connect.Journal;
 
 namespace Millrace.Connect.Cdc.Rules;
 
@@ -12,9 +11,6 @@ namespace Millrace.Connect.Cdc.Rules;
 /// </summary>
 internal sealed class Selection(ConnectorConfig config, IReadOnlyDictionary<string, string>? stored)
 {
-    /// <summary>Readers of release 0.5.0 decide by these texts, and may be in the cluster.</summary>
-    public const string AddedReason = ReleasedTexts.NewTablesReason, ChangedReason = ReleasedTexts.ChangedColumnsReason;
-
     private const string ColumnFamily = "column.";
     private const string FieldList = "field.exclude.list";
     private const string SaltedRule = "column.mask.hash.";
@@ -44,12 +40,6 @@ internal sealed class Selection(ConnectorConfig config, IReadOnlyDictionary<stri
                where stored.GetValueOrDefault(key, "") != Current.GetValueOrDefault(key, "")
                select (RuleOf(key, stored), RuleOf(key, Current)),
         ];
-
-    public static CopyEntry CopyOfAdded(IReadOnlyList<string> tables) =>
-        new(tables, AddedReason) { Cause = CopyCause.NewTables };
-
-    public static CopyEntry CopyOfChanged(IReadOnlyList<string> tables) =>
-        new(tables, ChangedReason) { Cause = CopyCause.ChangedColumns };
 
     /// <summary>Whether the table's rows are written otherwise than before.</summary>
     public bool Changes(IRuleTable table, IEnumerable<string> columns) => ChangesFields(table)

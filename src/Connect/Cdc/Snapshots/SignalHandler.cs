@@ -5,6 +5,7 @@ using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
 
 namespace Millrace.Connect.Cdc.Snapshots;
 
@@ -118,7 +119,7 @@ internal sealed class SignalHandler(CaptureContext context, SourceSession sessio
         }
         else
         {
-            context.Writer.Note(Selection.CopyOfAdded(tables));
+            context.Writer.Note(CopyEntry.Of(tables, CopyCause.NewTables));
         }
         head.Queue = head.Queue with { AddedTables = [.. head.Queue.AddedTables.Union(added.Names)] };
         await session.CaptureAsync(head, tables, cancellation);

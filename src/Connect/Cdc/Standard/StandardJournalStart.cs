@@ -3,6 +3,7 @@ using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Journal;
 
 namespace Millrace.Connect.Cdc.Standard;
 
@@ -21,7 +22,7 @@ internal sealed class StandardJournalStart(
     {
         var selection = new Selection(context.Config, stored?.Stored.Lists);
         if (stored is null)
-            journal.Copy(null, JournalStart.UnfinishedReason);
+            journal.Copy(null, CopyCause.UnfinishedSnapshot);
         else
             NoteChanges(selection, stored);
         var start = stored is null ? await EndOfLogAsync(null, cancellation)
@@ -61,9 +62,9 @@ internal sealed class StandardJournalStart(
         var before = selection.Former is { } former ? source.Kind.ContextOf(former, stored).Tables : now;
         before.IgnoresCase = now.IgnoresCase;
         journal.Deselect(NamesOf(table => before.Includes(table) && !now.Includes(table)));
-        journal.Copy(Selection.CopyOfAdded(NamesOf(table => !before.Includes(table) && now.Includes(table))));
+        journal.Copy(NamesOf(table => !before.Includes(table) && now.Includes(table)), CopyCause.NewTables);
         journal.Copy(
-            Selection.CopyOfChanged(NamesOf(table => selection.Changes(table, table.Columns) && now.Includes(table))));
+            NamesOf(table => selection.Changes(table, table.Columns) && now.Includes(table)), CopyCause.ChangedColumns);
 
         List<string> NamesOf(Func<SourceTable, bool> isMeant) => [.. Tables.Where(isMeant).Select(it => it.FullName)];
     }

@@ -96,7 +96,7 @@ internal sealed class ChangeOutput : IChangeOutput
         // Readers take a reported table to be complete once the snapshots have ended, so its own must be queued first.
         var awaitsSnapshot = change.Migration is { Before: null } && !StreamsNewTables;
         if (awaitsSnapshot && _context.Journal is not null)
-            _context.Writer.Note(new CopyEntry([table.InJournal.FullName], "the source has a new table"));
+            _context.Writer.Note(CopyEntry.Of([table.InJournal.FullName], CopyCause.CreatedTable));
         if (!ReferenceEquals(table, _lastTable) && !awaitsSnapshot)
             _context.Progress.Capture((_lastTable = table).Topic, table.Names);
         // The counter is shared between threads, so a large transaction updates it in steps.

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Millrace.Base.Config;
 using Millrace.Commands.Answers;
 using Millrace.Configuration;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Explaining;
 
 namespace Millrace.Commands.Pipelines;
@@ -52,7 +53,10 @@ internal static class ExplainCommand
         {
             text.WriteLine(TerminalText.Line(same.Key));
             foreach (var cost in same)
-                text.WriteLine(TerminalText.Line($"  {cost.Reader}  {cost.Step,-7}  {cost.Reason}"));
+            {
+                var reason = CopyReason.Shown(cost.Reason, cost.ReasonCode);
+                text.WriteLine(TerminalText.Line($"  {cost.Reader}  {cost.Step,-7}  {reason}"));
+            }
         }
         if (explanation.Costs.Count == 0)
             text.WriteLine("The file has no statement that changes anything.");

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Millrace.Commands.Answers;
 using Millrace.Connect;
 using Millrace.Pipelines.Control;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Status;
 
@@ -75,12 +76,17 @@ internal static class PipelineText
             it.EstimatedRows,
             EstimatedEnd = $"{it.EstimatedEnd:u}",
             LastEqual = $"{it.EqualAt:u}",
-            Reason = it.Reason?.Split('\n')[0] ?? (it.NotCompared is { } rows ? $"not compared: {rows}" : null),
+            Reason = it.Reason is { } reason ? CopyReason.Shown(reason.Split('\n')[0], it.ReasonCode)
+                : it.NotCompared is { } rows ? $"not compared: {rows}" : null,
         }));
         if (status.Tables.Count > MaxTables)
             text.WriteLine($"and {status.Tables.Count - MaxTables} more tables, which -o json lists");
-        WriteTable(text, status.History.TakeLast(MaxEvents)
-            .Select(it => new { Time = $"{it.Time:u}", Event = it.Kind, Text = OnOneLine(it.Text) }));
+        WriteTable(text, status.History.TakeLast(MaxEvents).Select(it => new
+        {
+            Time = $"{it.Time:u}",
+            Event = it.Kind,
+            Text = CopyReason.Shown(OnOneLine(it.Text), it.ReasonCode),
+        }));
     }
 
     public static void Write(PipelineDiff diff, TextWriter text)

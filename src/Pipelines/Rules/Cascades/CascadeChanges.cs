@@ -1,4 +1,5 @@
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
@@ -65,7 +66,8 @@ internal sealed class CascadeChanges(
         foreach (var (child, link) in _links[table].Where(it => it.Link.ActsOnUpdate()))
         {
             if (changesKey || link.Parent.Columns.Any(column => MayDiffer(old, change.Row, column)))
-                throw TableRefusedException.CopyOf(child.Names.FullName, $"a key of {table} that it refers to has changed");
+                throw TableRefusedException.CopyOf(
+                    child.Names.FullName, CopyReasons.Cascade.Because($"a key of {table} that it refers to has changed"));
         }
         return null;
     }
@@ -79,7 +81,7 @@ internal sealed class CascadeChanges(
             return;
         var maxRows = effects.FreeRows - run.Rows.Count;
         if (maxRows < 0)
-            throw TableRefusedException.CopyOf(run.Table, "too many rows with cascading foreign keys were deleted at once");
+            throw TableRefusedException.CopyOf(run.Table, CopyReasons.TooManyChanges);
         await target.WriteAsync(_events[..run.Start], cancellation);
         var found = await new CascadeSearch(session, _links, maxRows)
             .RunAsync(run.Table, run.Rows.ConvertAll(it => it.Row), cancellation);

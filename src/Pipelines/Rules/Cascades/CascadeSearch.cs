@@ -1,4 +1,5 @@
 using Millrace.Connect.Sinks.Stored;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
@@ -50,7 +51,7 @@ internal sealed class CascadeSearch(
                 [.. read.Fields.Select(it => StoredFields.Read(it.Schema, stored.GetValueOrDefault(it.Name)).Copy())];
             var updatesParent = !link.Deletes() && link.Columns.Intersect(referenced).Any();
             if (_effects.Count >= maxRows || updatesParent || values.Any(it => it.Kind == DataKind.Verbatim))
-                throw TableRefusedException.CopyOf(name, "a cascade has changed more than the pipeline can repeat");
+                throw TableRefusedException.CopyOf(name, CopyReasons.Cascade);
             var row = new Struct(read.Row, values);
             var effect = new RowEffect(name, Value.OfItems([.. child.Key.Select(column => row[column])]).ToString());
             if (!link.Deletes())
@@ -74,7 +75,8 @@ internal sealed class CascadeSearch(
         {
             var at = parent.Schema.IndexOf(column);
             if (at < 0 || FormOf(parent.Schema.Fields?[at].Schema) != FormOf(child.Fields[i].Schema))
-                throw TableRefusedException.CopyOf(child.Names.FullName, $"its parent's column {column} is hidden or differs");
+                throw TableRefusedException.CopyOf(
+                    child.Names.FullName, CopyReasons.Cascade.Because($"its parent's column {column} is hidden or differs"));
             values[i] = parent.Values[at];
             if (values[i].IsNull)
                 return null;

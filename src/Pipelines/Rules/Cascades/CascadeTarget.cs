@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
@@ -30,10 +31,11 @@ internal sealed partial class CascadeTarget(ITarget target, StoreSession session
     private CascadeChanges Changes => _changes ??=
         new(Inner, Session, Effects, Tables.Where(it => _followed.Contains(it.Key)).ToDictionary());
 
-    public override bool NeedsRows(Migration migration) => Inner.NeedsRows(migration) || MayChangeLinks(migration);
+    public override CopyReason? CopyReasonAfter(Migration migration) =>
+        MayChangeLinks(migration) ? CopyReasons.ConcernsCascades : Inner.CopyReasonAfter(migration);
 
-    public override string? CopyReasonOf(string table) =>
-        _unlinked?.Contains(table) == true ? "its cascades have not been followed" : Inner.CopyReasonOf(table);
+    public override CopyReason? CopyReasonOf(string table) =>
+        _unlinked?.Contains(table) == true ? CopyReasons.UnfollowedCascades : Inner.CopyReasonOf(table);
 
     public override async Task<IReadOnlyList<string>> LostAsync(
         IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
@@ -94,7 +96,7 @@ internal sealed partial class CascadeTarget(ITarget target, StoreSession session
         foreach (var entry in changes)
         {
             if (entry.Migration is { Before.FullName: var former } migration && MayChangeLinks(migration))
-                throw TableRefusedException.CopyOf(former, "a migration may concern a cascading foreign key");
+                throw TableRefusedException.CopyOf(former, CopyReasons.ConcernsCascades);
             if (_switched is { } copy && entry.Migration is null && entry.Offset > copy.LastChange
                 && copy.Parents.Contains(entry.Table?.FullName ?? ""))
             {
@@ -171,7 +173,8 @@ internal sealed partial class CascadeTarget(ITarget target, StoreSession session
             return linked.Count > 0 || migration.Statement is null || migration.MayMissChanges;
         var changed = migration.Kept.Where(it => it.Old.Name != it.New.Name || it.Old.Type != it.New.Type)
             .Select(it => it.Old).Concat(migration.Dropped).Select(column => column.Name);
-        return linked.Count > 0 && (migration.RenamesTable || Inner.NeedsRows(migration) || linked.Overlaps(changed));
+        return linked.Count > 0
+            && (migration.RenamesTable || Inner.CopyReasonAfter(migration) is not null || linked.Overlaps(changed));
     }
 
     private IEnumerable<string> LinkedColumnsOf(string table)

@@ -1,6 +1,7 @@
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Sinks;
@@ -22,7 +23,8 @@ internal sealed class CastTarget(ITarget target, StoreSession session)
 
     private bool IsUnused => Rules.Texts.Count == 0 && Tables.Count == 0;
 
-    public override bool NeedsRows(Migration migration) => Inner.NeedsRows(migration) || Recasts(migration);
+    public override CopyReason? CopyReasonAfter(Migration migration) =>
+        Inner.CopyReasonAfter(migration) ?? (Recasts(migration) ? CopyReasons.ConcernsCasts : null);
 
     public override async Task<List<string>> RecastAsync(
         IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
@@ -111,7 +113,7 @@ internal sealed class CastTarget(ITarget target, StoreSession session)
         var after = TableCasts.Of(Rules, migration.After);
         var isPossible = after.FindImpossible(new StoreEvents().RowSchemaOf(change)) is null;
         if (migration.Before is not null && !(isPossible && before.Survive(migration, after)))
-            throw MigrationRules.CopyFirst(former);
+            throw TableRefusedException.CopyFirst(former, CopyReasons.ConcernsCasts);
         Set(former, TableCasts.None);
         Set(migration.Table.FullName, after);
         return migration with { Before = before.Define(migration.Before), After = after.Define(migration.After) };

@@ -1,6 +1,7 @@
 using Millrace.Client.Consuming;
 using Millrace.Connect;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
@@ -61,11 +62,11 @@ internal sealed class FilteredChanges(ITarget target, Action<Finding> found)
 
     public TableRefusedException NeedsCopy(string table)
     {
-        const string Reason = "a change lacks a value that its row filter needs";
-        found(new Finding("filter_needs_copy", $"table {table} was copied again, because {Reason}",
+        var reason = CopyReasons.MissingFilterValue;
+        found(new Finding("filter_needs_copy", $"table {table} was copied again, because {reason.Clause}",
             "none is needed. If it happens often, have the source log whole rows, as with REPLICA IDENTITY FULL")
         { Severity = Severity.Hint });
-        return TableRefusedException.CopyOf(table, Reason);
+        return TableRefusedException.CopyOf(table, reason);
     }
 
     /// <summary>The filter may pass only one half of a changed key, so they become a plain delete and create.</summary>

@@ -52,9 +52,10 @@ internal sealed class RuledTarget(ITarget target, TableRules rules, TargetContex
 
     public IReadOnlyList<ChangeEntry> TakeWritten(IReadOnlyList<ChangeEntry> given) => target.TakeWritten(given);
 
-    public bool NeedsRows(Migration migration) => target.NeedsRows(migration)
-        || (target is IFilteredHistory && rules.All.ContainsKey(migration.Table.FullName)
-            && Concerns(rules, migration, (migration.Before ?? migration.Table).FullName));
+    public CopyReason? CopyReasonAfter(Migration migration) => target.CopyReasonAfter(migration)
+        ?? (target is IFilteredHistory && rules.All.ContainsKey(migration.Table.FullName)
+            && Concerns(rules, migration, (migration.Before ?? migration.Table).FullName)
+            ? CopyReasons.ConcernsFilter : null);
 
     public Precedence PrecedenceOf(Migration migration) =>
         Concerns(rules, migration, (migration.Before ?? migration.Table).FullName)
@@ -67,7 +68,7 @@ internal sealed class RuledTarget(ITarget target, TableRules rules, TargetContex
     public Task<IReadOnlyList<string>> LostAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
         target.LostAsync(tables, cancellation);
 
-    public string? CopyReasonOf(string table) => target.CopyReasonOf(table);
+    public CopyReason? CopyReasonOf(string table) => target.CopyReasonOf(table);
 
     public bool IsHalfAltered(string table) => target.IsHalfAltered(table);
 
@@ -95,7 +96,8 @@ internal sealed class RuledTarget(ITarget target, TableRules rules, TargetContex
         if (change.Table is not { FullName: var name } table)
             return change;
         if (_seen.Add(name) && _guard.CollisionOf(table) is { } collision)
-            throw Abilities.KeepsHistory ? collision : TableRefusedException.CopyOf(change.Migration?.Before?.FullName ?? name, collision.Message);
+            throw Abilities.KeepsHistory ? collision : TableRefusedException.CopyOf(
+                change.Migration?.Before?.FullName ?? name, CopyReasons.NameTaken.Because(collision.Message));
         if (change.Migration is { } migration)
             return change with { Migration = Apply(migration) };
         return rules.FilterOf(name) is { } filter ? _filtered.Apply(name, filter, change) : change;
@@ -111,7 +113,7 @@ internal sealed class RuledTarget(ITarget target, TableRules rules, TargetContex
         if (Abilities.KeepsHistory)
             _guard.RequireKept(former, table.FullName);
         else if (Concerns(rules, migration, former))
-            throw TableRefusedException.CopyOf(former, "a migration may concern a row filter or a name in the target");
+            throw TableRefusedException.CopyOf(former, CopyReasons.ConcernsFilter);
         foreach (var warning in rules.LeftOutOf(table))
             context.Found(warning);
         return !table.AllParts.Any(rules.IsLeftOut) ? migration : migration with

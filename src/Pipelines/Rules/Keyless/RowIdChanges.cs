@@ -1,4 +1,5 @@
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
@@ -21,7 +22,7 @@ internal sealed class RowIdChanges(JournalTable table, StoreSession session, Eff
         var old = ChangeReader.MarkVerbatim(
             Value.Of(change.Before), StoreEvents.HeaderOf(entry, ChangeReader.OldVerbatimHeader)).Struct;
         if (old is null && change.Operation is ChangeOperation.Update or ChangeOperation.Delete)
-            throw TableRefusedException.CopyOf(table.FullName, "a change lacks its old row");
+            throw TableRefusedException.CopyOf(table.FullName, CopyReasons.MissingValue);
         var row = change.Operation == ChangeOperation.Delete ? null : change.Row;
         if (row is not null && old is not null)
             row = new Struct(row.Schema, row.Values.Select((it, i) => it.IsUnchanged ? old.Values[i] : it).ToArray());
@@ -35,7 +36,7 @@ internal sealed class RowIdChanges(JournalTable table, StoreSession session, Eff
             return;
         var undecided = _steps.Count(step => step.OldHash is not null && effects.Find(step.Offset) is null);
         if (undecided > 0 && undecided > effects.FreeRows)
-            throw TableRefusedException.CopyOf(table.FullName, "it has no key, and too many of its rows have changed at once");
+            throw TableRefusedException.CopyOf(table.FullName, CopyReasons.TooManyChanges);
         var present = undecided > 0 ? await FindAsync(cancellation) : [];
         // Offsets begin again in a new journal.
         var journal = effects.Journal.ToString("N")[^8..];
@@ -73,7 +74,7 @@ internal sealed class RowIdChanges(JournalTable table, StoreSession session, Eff
     private string TakeId(long offset, HashSet<string> present)
     {
         var id = effects.Find(offset)?[0].Key ?? present.FirstOrDefault()
-            ?? throw TableRefusedException.CopyOf(table.FullName, "it has no key, and the target lacks the old row of a change");
+            ?? throw TableRefusedException.CopyOf(table.FullName, CopyReasons.MissingRow);
         present.Remove(id);
         effects.Add(offset, [new RowEffect(table.FullName, id)]);
         return id;

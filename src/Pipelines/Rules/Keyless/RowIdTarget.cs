@@ -1,6 +1,7 @@
 using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
@@ -19,9 +20,10 @@ internal sealed class RowIdTarget(ITarget target, StoreSession session)
     private readonly StoreEvents _events = new();
     private readonly Dictionary<string, RowIdChanges> _open = [];
 
-    public override bool NeedsRows(Migration migration) => Inner.NeedsRows(migration)
-        || (migration is { Before: { } before, After: not null, IsDeparture: false }
-            && Tables.ContainsKey(before.FullName) && migration.Changes.HasAny(~Alterations.Extensions));
+    public override CopyReason? CopyReasonAfter(Migration migration) => Inner.CopyReasonAfter(migration)
+        ?? (migration is { Before: { } before, After: not null, IsDeparture: false }
+            && Tables.ContainsKey(before.FullName) && migration.Changes.HasAny(~Alterations.Extensions)
+            ? CheapestStep.ReasonFor(migration.Changes & ~Alterations.Extensions) : null);
 
     public override async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
@@ -112,8 +114,9 @@ internal sealed class RowIdTarget(ITarget target, StoreSession session)
             Tables.Remove(table.FullName);
             return entry;
         }
-        if (NeedsRows(migration) || _events.RowSchemaOf(entry) is not { } row || RowIds.TakeNameIn(row))
-            throw MigrationRules.CopyFirst(before.FullName);
+        var reason = CopyReasonAfter(migration);
+        if (reason is not null || _events.RowSchemaOf(entry) is not { } row || RowIds.TakeNameIn(row))
+            throw TableRefusedException.CopyFirst(before.FullName, reason ?? CopyReasons.NotInPlace);
         var extended = new RowIds(table).TableOf(row);
         return extended.EventOf(
             migration with { Before = extended.Extend(before), After = extended.Extend(after) }, entry);

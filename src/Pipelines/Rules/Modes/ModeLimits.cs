@@ -1,6 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Sinks.Stored;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
@@ -14,8 +16,9 @@ internal static class ModeLimits
 
     /// <summary>A fill in place would give earlier versions a value that they never had.</summary>
     /// <param name="isShared">Whether other sources may still write a renamed column under its former name.</param>
-    public static bool NeedsRows(Migration migration, bool isShared) =>
-        migration.Changes.HasAny(isShared ? ~InPlace | Alterations.RenameColumn : ~InPlace);
+    public static CopyReason? CopyReasonAfter(Migration migration, bool isShared) =>
+        (migration.Changes & (isShared ? ~InPlace | Alterations.RenameColumn : ~InPlace)) is not Alterations.None and var rest
+            ? CheapestStep.ReasonFor(rest) : null;
 
     /// <param name="obstacle">Why the table cannot have the mode, as a clause.</param>
     public static bool TryGetColumns(string mode, DescribedTable table,

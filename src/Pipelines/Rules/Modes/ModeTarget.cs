@@ -1,5 +1,6 @@
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
@@ -17,8 +18,6 @@ namespace Millrace.Pipelines.Rules.Modes;
 internal sealed class ModeTarget(ITarget target, Func<string, string?> modeOf, ISink sink, TargetContext context)
     : ITarget
 {
-    private const string Migrated = "a migration has changed its rows";
-
     private readonly ModeTables _tables =
         new(target, modeOf, new TableRecords(sink, context.Config), context.Config.Name);
 
@@ -47,9 +46,9 @@ internal sealed class ModeTarget(ITarget target, Func<string, string?> modeOf, I
         await target.CommitAsync(events, position, _tables.Save(state), cancellation);
     }
 
-    public bool NeedsRows(Migration migration) => modeOf(migration.Table.FullName) is null
-        ? target.NeedsRows(migration)
-        : ModeLimits.NeedsRows(migration, _tables.AreShared);
+    public CopyReason? CopyReasonAfter(Migration migration) => modeOf(migration.Table.FullName) is null
+        ? target.CopyReasonAfter(migration)
+        : ModeLimits.CopyReasonAfter(migration, _tables.AreShared);
 
     public Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation) =>
         new ModeOrder(_tables, order, context).BeginAsync(cancellation);
@@ -73,14 +72,6 @@ internal sealed class ModeTarget(ITarget target, Func<string, string?> modeOf, I
         await using (target)
             await _tables.DisposeAsync();
     }
-
-    private static TableRefusedException CopyOf(string table, string reason, params IReadOnlyList<string> further) =>
-        new(table, $"table {table} is compared with the source: {reason}")
-        {
-            IsOfMigration = true,
-            CopyReason = reason,
-            FurtherTables = further,
-        };
 
     /// <summary>Returns the events that are still to be written. No constraint concerns a table with a mode, so its
     /// events may follow those of the mirrors.</summary>
@@ -130,16 +121,16 @@ internal sealed class ModeTarget(ITarget target, Func<string, string?> modeOf, I
         List<ChangeEntry> events, CancellationToken cancellation)
     {
         var name = table.FullName;
-        var versions = _tables.Find(table) ?? throw CopyOf(name, "it has got a mode");
-        var changes = rows.Select(row => versions.Reader.Read(row) ?? throw CopyOf(name, Migrated))
+        var versions = _tables.Find(table) ?? throw TableRefusedException.CopyFirst(name, CopyReasons.ModeChanged);
+        var changes = rows.Select(row => versions.Reader.Read(row) ?? throw TableRefusedException.CopyFirst(name, CopyReasons.ChangedRows))
             .Where(change => change.Operation != ChangeOperation.Control).ToList();
 
         // The number of a truncate's events depends on the target's rows, and only a copy numbers events afresh.
         if (changes.Exists(change => change.Operation == ChangeOperation.Truncate))
-            throw CopyOf(name, "the source has truncated it", [.. truncated.Except([name])]);
+            throw TableRefusedException.CopyFirst(name, CopyReasons.Truncated, [.. truncated.Except([name])]);
         var scanner = await _tables.ScannerAsync(cancellation);
         if (!await versions.ApplyAsync(changes, missed: [], scanner, events, cancellation))
-            throw CopyOf(name, "the target lacks the unchanged large value of an update");
+            throw TableRefusedException.CopyFirst(name, CopyReasons.MissingValue);
     }
 
     private async Task MigrateAsync(
@@ -151,8 +142,9 @@ internal sealed class ModeTarget(ITarget target, Func<string, string?> modeOf, I
             return;
         }
 
-        var copy = CopyOf((migration.Before ?? definition).FullName, Migrated);
-        if (ModeLimits.NeedsRows(migration, _tables.AreShared) || modeOf(table.FullName) is not { } mode
+        var reason = ModeLimits.CopyReasonAfter(migration, _tables.AreShared);
+        var copy = TableRefusedException.CopyFirst((migration.Before ?? definition).FullName, reason ?? CopyReasons.NotInPlace);
+        if (reason is not null || modeOf(table.FullName) is not { } mode
             || _tables.Find(table)?.Layout is not { } before)
             throw copy;
         var row = new ChangeValues().ValueOf(change).Schema?.Fields?.FirstOrDefault(it => it.Name == "after")?.Schema;
@@ -164,7 +156,7 @@ internal sealed class ModeTarget(ITarget target, Func<string, string?> modeOf, I
         var followed = after.MigrationOf(migration, before);
         if (followed.Changes != Alterations.None)
         {
-            if (target.NeedsRows(followed))
+            if (target.CopyReasonAfter(followed) is not null)
                 throw copy;
             await target.WriteAsync([after.Table.EventOf(followed, change)], cancellation);
         }

@@ -45,7 +45,7 @@ internal sealed class PseudonymChange(
             if (progress.IsOwned && changed.Exists(it => session.Rules.Hides(table, it.Name)) && KeepsRows(table))
                 Report(table);
         }
-        return copied.Count == 0 ? state : state.Order(copied, "its pseudonyms or allowed columns have changed");
+        return copied.Count == 0 ? state : state.Order(copied, CopyReasons.PseudonymsChanged);
 
         bool Changes(string table, string column) =>
             before.ActionOf(table, column) != session.Rules.ActionOf(table, column)

@@ -49,7 +49,8 @@ internal sealed class PseudonymTarget(
         return target.CommitAsync(events, position, stored, cancellation);
     }
 
-    public bool NeedsRows(Migration migration) => rules.Rewrites(migration) || target.NeedsRows(rules.Apply(migration));
+    public CopyReason? CopyReasonAfter(Migration migration) =>
+        rules.Rewrites(migration) ? CopyReasons.ConcernsHiddenColumns : target.CopyReasonAfter(rules.Apply(migration));
 
     public Precedence PrecedenceOf(Migration migration) =>
         rules.Concerns(migration.Before) || rules.Concerns(migration.After)
@@ -87,7 +88,7 @@ internal sealed class PseudonymTarget(
     public Task<IReadOnlyList<string>> LostAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation) =>
         target.LostAsync(tables, cancellation);
 
-    public string? CopyReasonOf(string table) => target.CopyReasonOf(table);
+    public CopyReason? CopyReasonOf(string table) => target.CopyReasonOf(table);
 
     public bool IsHalfAltered(string table) => target.IsHalfAltered(table);
 
@@ -109,7 +110,7 @@ internal sealed class PseudonymTarget(
             var refusal = _guard.Check(migration);
             if (!Abilities.KeepsHistory && (refusal is not null || rules.Rewrites(migration)))
                 throw TableRefusedException.CopyOf(
-                    (migration.Before ?? migration.Table).FullName, "a migration concerns its hidden columns");
+                    (migration.Before ?? migration.Table).FullName, CopyReasons.ConcernsHiddenColumns);
             if (refusal is not null)
                 throw refusal;
         }

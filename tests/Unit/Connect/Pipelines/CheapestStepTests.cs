@@ -85,7 +85,7 @@ public sealed class CheapestStepTests
             FollowedAlterations.OfSql, Warehouse, Alterations.Extensions,
         ];
 
-        Assert.Equal(Parse(steps), targets.Select(it => CheapestStep.For(Migrations[migration].Changes, it)));
+        Assert.Equal(Parse(steps), targets.Select(it => CheapestStep.For(Migrations[migration].Changes, it).Step));
     }
 
     [Theory]
@@ -107,7 +107,8 @@ public sealed class CheapestStepTests
             new() { SkipsDeletes = true },
         ];
 
-        Assert.Equal(Parse(steps), rules.Select(it => CheapestStep.For(Migrations[migration].Changes, Warehouse, it)));
+        Assert.Equal(
+            Parse(steps), rules.Select(it => CheapestStep.For(Migrations[migration].Changes, Warehouse, it).Step));
     }
 
     /// <summary>A copy comes "after" the target's own statements, or "instead" of them.</summary>
@@ -130,7 +131,7 @@ public sealed class CheapestStepTests
             from origin in Enum.GetValues<DefinitionOrigin>()
             let target = new RelationalFacts(origin)
             select CheapestStep.ObstacleOf(Migrations[name], target) is not null ? "instead"
-                : CheapestStep.NeedsRows(Migrations[name], target) ? "after" : "-";
+                : CheapestStep.CopyReasonAfter(Migrations[name], target) is not null ? "after" : "-";
 
         Assert.Equal(copies.Split(' ', StringSplitOptions.RemoveEmptyEntries), found.ToArray());
     }
@@ -154,8 +155,8 @@ public sealed class CheapestStepTests
     {
         foreach (var migration in names.Split(", ").Select(name => Migrations[name]))
         {
-            Assert.Equal(step, $"{CheapestStep.ForTopic(migration with { IsBackfilled = true })}");
-            Assert.Equal(TargetStep.Nothing, CheapestStep.ForTopic(migration));
+            Assert.Equal(step, $"{CheapestStep.ForTopic(migration with { IsBackfilled = true }).Step}");
+            Assert.Equal(TargetStep.Nothing, CheapestStep.ForTopic(migration).Step);
         }
     }
 

@@ -57,7 +57,7 @@ public sealed class VerdictsTests
         _verdicts.Take(new("a", 0, 1, 2) { Differs = true, HasExtraRows = true });
         _verdicts.Take(new("b", 0, 1, 2) { Differs = true });
 
-        _progress.Show(_state.Order(["a"], "a test"));
+        _progress.Show(_state.Order(["a"], CopyReasons.Requested));
         Assert.Equal(3, Wrong.Count());
         _progress.Show(_state);
         _verdicts.Take(new("a", 0, 3, 4) { Differs = true });
