@@ -195,7 +195,9 @@ internal sealed record CopyPlan(TargetState Start)
             rows -= RowsOf(table);
         }
 
-        return this with { Tables = [.. Tables.ExceptBy(postponed, it => it.Names.FullName)], Postponed = postponed };
+        List<ViewTable> batch = [.. Tables.ExceptBy(postponed, it => it.Names.FullName)];
+        Invariant.That(batch.Count > 0 || Tables.Count == 0);
+        return this with { Tables = batch, Postponed = postponed };
     }
 
     /// <summary>The names, also earlier ones, under which the target may have tables of its user.</summary>

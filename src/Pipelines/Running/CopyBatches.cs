@@ -79,9 +79,10 @@ internal sealed class CopyBatches(RunPolicy policy, RunProgress progress)
         {
             if (expiry.IsCancellationRequested || Loaded() >= MinInterruptedRows)
                 MaxRows = Math.Min(Loaded(), plan.Rows) / 2;
-            if (cancels && expiry.IsCancellationRequested && !cancellation.IsCancellationRequested)
-                throw new SnapshotExpiredException();
-            throw;
+            if (!cancels || !expiry.IsCancellationRequested || cancellation.IsCancellationRequested)
+                throw;
+            Invariant.That(MaxRows < plan.Rows);
+            throw new SnapshotExpiredException();
         }
 
         _isRefused = false;

@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Status;
@@ -268,8 +269,10 @@ internal sealed class Follower(TargetCursor cursor)
 
     private async Task CommitAsync(CancellationToken cancellation)
     {
+        Invariant.That(!_isWithinTransaction && !IsAtomic);
         if (Idle?.SkipsCommit(_target.Durable?.Offset) == true && ReferenceEquals(cursor.State, cursor.Stored))
         {
+            Invariant.That(_changes.Count == 0);
             cursor.Pass();
             return;
         }

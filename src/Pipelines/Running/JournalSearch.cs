@@ -106,4 +106,15 @@ internal sealed class JournalSearch(RunParts parts, RunProgress progress)
             yield return end < 0 ? entries : entries[..(end + 1)];
         }
     }
+
+    /// <summary>Reads the changes of some tables' rows, without their migrations.</summary>
+    public IAsyncEnumerable<List<ChangeEntry>> RowsAsync(
+        JournalPosition from, JournalPosition to, Func<string, bool> includes, CancellationToken cancellation) =>
+        ReadAsync(from, to, JournalContent.Rows, cancellation).Select(entries => entries.OfType<ChangeEntry>()
+            .Where(it => it is { Table: { } table, Migration: null } && includes(table.FullName)).ToList());
+
+    public IAsyncEnumerable<ChangeEntry> MigrationsAsync(
+        JournalPosition from, JournalPosition to, string table, CancellationToken cancellation) =>
+        ReadAsync(from, to, JournalContent.Rows, cancellation).SelectMany(entries => entries
+            .OfType<ChangeEntry>().Where(it => it.Migration is not null && it.Table?.FullName == table));
 }

@@ -8,7 +8,7 @@ namespace Millrace.Pipelines.Running;
 /// Gives the tables of an interrupted copy the changes that were passed over while the other tables continued. They
 /// then have the source's deletes, so the next attempt can keep the user's rows. Single use.
 /// </summary>
-internal sealed class PassedChanges(TargetCursor cursor, KeptTables kept)
+internal sealed class PassedChanges(TargetCursor cursor, RetainedRows retained)
 {
     /// <summary>The tables that have got each of their changes so far.</summary>
     private readonly HashSet<string> _whole = [];
@@ -43,7 +43,7 @@ internal sealed class PassedChanges(TargetCursor cursor, KeptTables kept)
         }
         catch (TableRefusedException refused)
         {
-            throw kept.Skip(refused);
+            throw retained.Skip(refused);
         }
     }
 

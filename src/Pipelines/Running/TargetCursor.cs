@@ -35,6 +35,8 @@ internal sealed class TargetCursor(
 
     public bool MayRewind => policy.IsOfCapture || State.MayRewind;
 
+    public CopyPace NewPace() => new(policy.CopyRate, progress.Time, progress);
+
     public ConnectorException Rewound(string reason) => new(
         $"the source has gone back in time ({reason}), so the target may have the only copy of some transactions",
         "save what you need from the target, and run " + Remedy.OverwriteTarget(policy.Pipeline))
@@ -104,6 +106,10 @@ internal sealed class TargetCursor(
         progress.Count(parts.Target.TakeWritten(changes));
         Report(isWhole: !isNew || !State.MustStandStill);
     }
+
+    /// <summary>Commits, unless an atomic round leaves that to its switch.</summary>
+    public Task StoreAsync(IReadOnlyList<ChangeEntry> changes, bool isAtomic, CancellationToken cancellation) =>
+        isAtomic ? WriteAsync(changes, mayOverlap: false, cancellation) : CommitAsync(changes, cancellation);
 
     /// <summary>Reports the position without a commit. All changes before it must be durable in the target.</summary>
     public void Pass()

@@ -17,7 +17,7 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
     private const int MaxLostCopies = 2;
     private static readonly ExponentialBackoff Retries = new(FirstMs: 100, MaxMs: 2000);
 
-    private readonly KeptTables _kept = new();
+    private readonly RetainedRows _retained = new();
     private readonly AtomicCopies _atomic = new(progress);
     private TableRefusedException? _refused;
     private bool _hasStarted;
@@ -135,7 +135,7 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
                 return false;
             string? obstacle;
             var start = cursor.Position;
-            await using (var round = new CopyRound(cursor, _kept, Batches, mayFollow) { MayCarry = _mayCarry })
+            await using (var round = new CopyRound(cursor, _retained, Batches, mayFollow) { MayCarry = _mayCarry })
             {
                 try
                 {

@@ -7,10 +7,11 @@ using Millrace.Pipelines.Targets;
 namespace Millrace.Pipelines.Running;
 
 /// <summary>
-/// Chooses the tables in which a copy deletes nothing. The view cannot stand for their changes since the target's
-/// position, so they get those from the journal, and with them the source's deletes. Owned by one run.
+/// Chooses the tables whose extra rows a copy retains, because they are an archive's or may be the user's. The view
+/// cannot stand for their changes since the target's position, so they get those from the journal, and with them the
+/// source's deletes. Owned by one run.
 /// </summary>
-internal sealed class KeptTables
+internal sealed class RetainedRows
 {
     /// <summary>The tables of which the target has refused such a change since the last copy.</summary>
     private readonly HashSet<string> _refused = [];

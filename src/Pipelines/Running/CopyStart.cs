@@ -1,0 +1,135 @@
+using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Targets;
+
+namespace Millrace.Pipelines.Running;
+
+/// <summary>Turns a plan into a <see cref="CopyOrder"/>, and has the target begin that copy. Single use.</summary>
+/// <param name="prefetched">The rows of an atomic round; null in any other.</param>
+internal sealed class CopyStart(
+    TargetCursor cursor, RetainedRows retained, CopyBatches batches, PrefetchedView? prefetched)
+{
+    private readonly RunParts _parts = cursor.Parts;
+    private readonly RunProgress _progress = cursor.Progress;
+    private readonly JournalSearch _search = new(cursor.Parts, cursor.Progress);
+
+    private bool IsAtomic => prefetched is not null;
+
+    public async Task<ITableCopy> BeginAsync(
+        ISourceSnapshot view, CopyPlan plan, JournalPosition at, CancellationToken cancellation)
+    {
+        foreach (var table in plan.Names)
+            _parts.RequireCopyable(table);
+        if (prefetched is not null && !plan.Tables.All(prefetched.Has))
+            throw new IOException("the copy of a migration needs further tables");
+        Announce(plan);
+        var order = await OrderAsync(view, plan, at, cancellation);
+
+        // The tables are due before the copy alters them, and owned only once it has found no foreign rows.
+        cursor.State = plan.Ordered;
+        await cursor.StoreAsync(_parts.Kept?.TruncatesOf(plan.Gone, cursor.Position) ?? [], IsAtomic, cancellation);
+        _progress.Await("the target to create and alter its tables");
+        var copy = await _parts.Target.BeginCopyAsync(order, cancellation);
+        try
+        {
+            cursor.State = plan.Begun.WithWatermarks(plan.Postponable, copy.WatermarkOf);
+            await cursor.StoreAsync([], IsAtomic, cancellation);
+            return copy;
+        }
+        catch
+        {
+            await copy.DisposeAsync();
+            throw;
+        }
+    }
+
+    private void Announce(CopyPlan plan)
+    {
+        var state = plan.AtView;
+        foreach (var same in plan.Names.GroupBy(name => state.Tables[name].CopyReason))
+            _progress.Note("copy", $"copying {NameList.Of(same)}: {same.Key?.Clause}", reasonCode: same.Key?.Code);
+        if (state.CopiesAll is not null)
+            _progress.Forget(it => !TableCheck.IsOfComparison(it)
+                && it.Name != TableCheck.ViewsOutdated && it.Name != WrittenPseudonyms.EarlierValues);
+        _parts.Kept?.Report();
+    }
+
+    private async Task<CopyOrder> OrderAsync(
+        ISourceSnapshot view, CopyPlan plan, JournalPosition at, CancellationToken cancellation)
+    {
+        var state = plan.AtView;
+        var adopts = state.OwnsAll || cursor.Policy.Adopts;
+        var pace = cursor.NewPace();
+        var described = await view.DescribeAsync(plan.Tables, cancellation);
+        var bounded = plan.Names.Where(it => !IsAtomic && state.BoundsOf(it) is not null && IsTrusted(it)).ToHashSet();
+        var behind = plan.Names.Where(name => plan.IsOnlyBehind(name) && IsTrusted(name)).ToHashSet();
+        _progress.BeginCopy(described);
+        await retained.ChooseAsync(
+            cursor, plan, described, _search.ReadAsync(cursor.Position, at, JournalContent.Rows, cancellation));
+        var from = cursor.Position;
+        return new CopyOrder((ISourceSnapshot?)prefetched ?? new PacedView(view, pace), described, _progress)
+        {
+            IsAtomic = IsAtomic,
+            Pace = pace,
+            Jobs = cursor.Policy.Jobs,
+            Limit = await LimitAsync(plan, at, cancellation),
+            Era = at.Era,
+            CurrentAtMs = at.CurrentAtMs,
+            ContinuesFirstCopy = !state.HasCopied && state.Tables.Keys.Any(state.Follows),
+            HasLaterBatch = !plan.Postponed.IsEmpty,
+            Foreign = adopts ? [] : plan.Foreign(),
+            NewNames = adopts ? [] : plan.NamesWhere(table => table.HasNewName),
+            Incomplete = plan.NamesWhere(table => !table.WasComplete),
+            Current = CurrentAfter(plan),
+            Former = state.Tables.Where(it => it.Value.Former is not null)
+                .ToDictionary(it => it.Key, it => it.Value.Former ?? []),
+            Missed = plan.Missed,
+            Dropped = [.. plan.Dropped],
+            IsAbsent = plan.Selects,
+            KeepsExtraRows = table => retained.Includes(table) || _parts.Kept?.Of(table)?.HasRows == true,
+            Archives = retained.Archives,
+            MayHaveUsersRows = retained.WithUsersRows.Contains,
+            ChangesOf = (table, token) => _search.RowsAsync(from, at, name => name == table, token),
+            MigrationsOf = (table, token) => _search.MigrationsAsync(from, at, table, token),
+            IsOnlyBehind = behind.Contains,
+            MayHaveLostRows = table => state.Tables[table] is { KeepsUsersRows: false, IsRequested: false },
+            HasConsent = table => state.Tables[table].HasConsent,
+            AsksBeforeDeleting = table => state.Tables[table].AsksBeforeDeleting,
+            MayBeOnlyCopy = table => state.Tables[table].MayBeOnlyCopy,
+            DroppedPartitionOf = table => state.Tables[table].DroppedPartition,
+            BoundsOf = table => bounded.Contains(table) ? state.BoundsOf(table) : null,
+            AddedColumnsOf = table => state.Tables[table].AddedColumns ?? [],
+            ChangedColumnsOf = table => state.Tables[table].ChangedColumns ?? [],
+        };
+    }
+
+    private static HashSet<string> CurrentAfter(CopyPlan plan) =>
+    [
+        .. plan.AtView.Tables.Where(it => it.Value.Phase == TablePhase.Following).Select(it => it.Key),
+        .. plan.Names, .. plan.CarriedNames,
+    ];
+
+    private async Task<ViewLimit?> LimitAsync(CopyPlan plan, JournalPosition at, CancellationToken cancellation)
+    {
+        if (IsAtomic || cursor.Policy.MaxSnapshotAge() is null)
+            return null;
+        var tables = new Dictionary<string, Watermark?>();
+        foreach (var name in plan.Postponable)
+            tables[name] = plan.AtView.Tables[name].Watermark is { } mark && await IsValidAsync(mark) ? mark : null;
+        return new ViewLimit(
+            at, tables, batches.IsExpired, (start, token) => _search.ReadAsync(start, at, JournalContent.Rows, token));
+
+        async Task<bool> IsValidAsync(Watermark stored) =>
+            stored.View.Journal == at.Journal && stored.View.Era == at.Era && stored.View.Offset <= at.Offset
+            && await _parts.Journal.ContainsAsync(stored.View, cancellation);
+    }
+
+    /// <summary>A copy ends all doubts about its table, so a table that may differ is copied whole.</summary>
+    private bool IsTrusted(string table) => !retained.IsRefused(table)
+        && _progress.Summary.CheckOf(table).SuspectedAtMs == 0
+        && !_progress.Summary.Findings.Any(it => (it.Table ?? table) == table
+            && (TableCheck.IsOfComparison(it) || TableCheck.IsSuspicion(it)));
+}
