@@ -25,7 +25,8 @@ internal sealed class AtomicCopies(RunProgress progress)
     /// <summary>Whether the target stands still before a transaction that its next copy is to apply.</summary>
     public bool IsAwaited { get; set; }
 
-    public bool MayTry(TargetCursor cursor) => cursor.Parts is { Target.Abilities.CopiesAtomically: true, Cutover: null }
+    public bool MayTry(TargetCursor cursor) =>
+        cursor.Parts is { Target.Abilities.CopiesAtomically: true, Cutover: null }
         && cursor.Stored is { HasCopied: true, CopiesAll: null } stored && !stored.HalfMigrated.Any()
         && !(_failures >= MaxFailures && IsStart(cursor.Position));
 

@@ -17,7 +17,8 @@ internal sealed class Follower(TargetCursor cursor)
     /// <summary>So many unread frames make a backlog.</summary>
     private const int MinBacklogFrames = 200;
 
-    /// <summary>How long a backlog's transactions share a commit, if the target <see cref="TargetAbilities.WritesAhead"/>.
+    /// <summary>
+    /// How long a backlog's transactions share a commit, if the target <see cref="TargetAbilities.WritesAhead"/>.
     /// </summary>
     private static readonly TimeSpan BacklogCommitInterval = TimeSpan.FromSeconds(2);
 
@@ -94,7 +95,8 @@ internal sealed class Follower(TargetCursor cursor)
                 var entries = await journal.NextAsync();
                 Idle?.NoteOmitted(reader.Omitted);
                 var applying = ApplyAsync(entries, reader.SeenEnd, cancellation);
-                await journal.DuringAsync(applying, gathersMany: _deferredAt is not null || _target.Abilities.ReadsRowsBack);
+                var gathersMany = _deferredAt is not null || _target.Abilities.ReadsRowsBack;
+                await journal.DuringAsync(applying, gathersMany);
                 isEnded = await applying || (!_isWithinTransaction && EndsAt(cursor.Position))
                     || (entries.Count == 0 && !_isWithinTransaction && await LookAroundAsync(cancellation));
             }
@@ -199,7 +201,8 @@ internal sealed class Follower(TargetCursor cursor)
                 cursor.State = state.PassOver(migration, names);
                 break;
             case ChangeEntry change:
-                if (change.Table is null || _target.Abilities.KeepsHistory || state.TakesChangesOf(change.Table.FullName))
+                if (change.Table is null || _target.Abilities.KeepsHistory
+                    || state.TakesChangesOf(change.Table.FullName))
                     _changes.Add(change);
                 cursor.State = change.Table is null ? state : state.Meet(change.Table);
                 break;
@@ -220,7 +223,8 @@ internal sealed class Follower(TargetCursor cursor)
         if (entry is ChangeEntry { Migration: { After: not null, IsDeparture: false } migration, Table: { } names })
         {
             _migrated.Add(names.FullName);
-            var changesRows = MigratedRows.Change(migration) || (migration.RenamesTable && !_target.Abilities.ComparesRows);
+            var changesRows = MigratedRows.Change(migration)
+                || (migration.RenamesTable && !_target.Abilities.ComparesRows);
             if (_orders.Exists(it => it.Tables?.Contains(names.FullName) == true)
                 || (isWritten && changesRows && _target.CopyReasonAfter(migration) is not null))
                 _unfilled.Add(names.FullName);

@@ -8,7 +8,8 @@ namespace Millrace.Pipelines.Running;
 /// bound both the memory and that wait. Filled by one task, before any read.
 /// </summary>
 /// <param name="paced">The same view at the copy's rate, which applies only while the target holds no lock.</param>
-internal sealed class PrefetchedView(ISourceSnapshot whole, ISourceSnapshot paced, RunProgress progress) : DelegatingView(whole)
+internal sealed class PrefetchedView(ISourceSnapshot whole, ISourceSnapshot paced, RunProgress progress)
+    : DelegatingView(whole)
 {
     public const int MaxRows = 200_000;
     private const long MaxBytes = 64 << 20;

@@ -55,7 +55,8 @@ internal static partial class CheapestStep
 
         // The capture orders a copy after a rename that does more, although its migration has no statement either.
         var mayLackChanges = migration.MayMissChanges || (migration.MayHideDeletes && !migration.RenamesTable);
-        return FollowedAlterations.OfTopic.HasFlag(migration.Changes) && !addsComputedField && !mayChangeMask && !mayLackChanges;
+        return FollowedAlterations.OfTopic.HasFlag(migration.Changes)
+            && !addsComputedField && !mayChangeMask && !mayLackChanges;
     }
 
     /// <summary>The step of a source's table in SQL.</summary>

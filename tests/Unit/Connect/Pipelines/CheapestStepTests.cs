@@ -81,7 +81,8 @@ public sealed class CheapestStepTests
     {
         Alterations[] targets =
         [
-            FollowedAlterations.OfSameProduct, FollowedAlterations.OfOtherProduct, FollowedAlterations.OfEventTables, FollowedAlterations.OfHistory,
+            FollowedAlterations.OfSameProduct, FollowedAlterations.OfOtherProduct, FollowedAlterations.OfEventTables,
+            FollowedAlterations.OfHistory,
             FollowedAlterations.OfSql, Warehouse, Alterations.Extensions,
         ];
 
