@@ -62,7 +62,7 @@ internal static class CopyReasons
     // Migrations. CheapestStep chooses among these, and a target may add what only its catalog shows.
     public static readonly CopyReason ChangedRows = Define("rows_changed", "a migration has changed its rows",
         "Add a column without a default or with a constant one, and set other values by `UPDATE`. For a wider "
-        + "integer in PostgreSQL, use `--event-trigger`.");
+        + "integer, use `--event-trigger`.");
     public static readonly CopyReason NotInPlace = Define("not_altered_in_place", "the target cannot alter it in place",
         "Add a new column in place of changing one.");
     public static readonly CopyReason NotRenamed = Define("not_renamed_in_place",
@@ -79,7 +79,7 @@ internal static class CopyReasons
     public static readonly CopyReason KeptRows = Define("rows_kept", "the target may keep rows that the source lacks",
         "Add the column without a default, and set its values by `UPDATE`.");
     public static readonly CopyReason KeptDrop = Define("drop_kept", "the target keeps what it drops",
-        "In MySQL and MariaDB, choose `follow` for that kind of drop.");
+        "Choose the policy `follow` for that kind of drop.");
     public static readonly CopyReason Translated = Define("definition_translated", "its definition must be translated",
         "Between two products, make one change in each statement, and only changes that the target follows in place.");
     public static readonly CopyReason Incomplete = Define("definition_incomplete",
@@ -120,9 +120,14 @@ internal static class CopyReasons
     public static readonly CopyReason MissingValue = Define("value_missing",
         "a change lacks a value that the target needs",
         "Have the source log whole rows, as with `REPLICA IDENTITY FULL`.");
+    public static readonly CopyReason MissingLargeValue = Define("large_value_missing",
+        "the target has refused a change that lacks an unchanged large value",
+        "Have the source log whole rows, as with `REPLICA IDENTITY FULL`.");
     public static readonly CopyReason MissingFilterValue = Define("filter_value_missing",
         "a change lacks a value that its row filter needs",
         "Have the source log whole rows, as with `REPLICA IDENTITY FULL`.");
+    public static readonly CopyReason UnfitChange = Define("change_unfit", "a change does not fit its stored rows",
+        "Give the table a key, and have the source log whole rows.");
     public static readonly CopyReason MissingColumn = Define("column_missing", "the target lacks one of its columns",
         "Do not drop the pipeline's columns in the target.");
     public static readonly CopyReason RefusedValue = Define("value_refused", "a type in the target has refused a value",
@@ -134,13 +139,15 @@ internal static class CopyReasons
         "too many of its rows have changed at once",
         "Give the table a key. Delete rows that have cascading foreign keys in smaller transactions.");
     public static readonly CopyReason Truncated = Define("truncated", "the source has truncated it",
-        "Remove the rows by `DELETE`. A history or a topic then gets an event for each.");
+        "Remove the rows by `DELETE`.");
+    public static readonly CopyReason TruncatedTopic = Define("topic_truncated",
+        "it was truncated, so its topic gets a delete for each former row", "Remove the rows by `DELETE`.");
     public static readonly CopyReason Cascade = Define("cascade_not_repeated",
         "a cascade has changed more than the pipeline can repeat",
         "Change the child rows before their parent, and do not hide the parent's key.");
     public static readonly CopyReason LinkedByCascade = Define("linked_by_cascade",
         "cascades link it to a table that is copied",
-        "Nothing. MySQL's binlog lacks the effects of cascades, so such tables are copied together.");
+        "Nothing. The binlog lacks the effects of cascades, so such tables are copied together.");
     public static readonly CopyReason UnfollowedCascades = Define("cascades_not_followed",
         "its cascades have not been followed", "Nothing. After this copy, the pipeline repeats the table's cascades.");
     public static readonly CopyReason Undescribed = Define("change_not_described",

@@ -45,7 +45,7 @@ internal sealed class TableRecords(ISink sink, ConnectorConfig config, TargetCon
             return new(table.FullName, $"table {table.FullName} is copied again: {failure.Reason}")
             {
                 IsExpected = true,
-                CopyReason = CopyReasons.MissingValue,
+                CopyReason = CopyReasons.MissingLargeValue,
             };
         var key = Encoding.UTF8.GetString(ChangeEvent.PayloadOf(failure.Raw.Key));
         var reason = (failure.Field is null ? "" : $"column {failure.Field}: ") + failure.Reason;

@@ -168,7 +168,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
         var route = await RouteAsync(table, hasKey, cancellation);
         var lacksValues = record.Header(ChangeReader.UnchangedHeader) is not null;
         if (lacksValues && PlainEvent.OperationOf(record.ValueBytes.Own.Span) == 'c')
-            Outdate(table, CopyReasons.MissingValue);
+            Outdate(table, CopyReasons.MissingValue.Because("a row has got a new key without its large values"));
         if (!hasKey && await IsCompactedAsync(route.Topic, cancellation))
             record = record with { KeyBytes = NewFillerKey() };
         var encoded = Format.Encode(route.Topic, record);
@@ -208,7 +208,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
     {
         _counts.Skip(table, change.Record);
         var route = await RouteAsync(table, !change.Record.KeyBytes.IsNull, cancellation);
-        Outdate(table, CopyReasons.Truncated);
+        Outdate(table, CopyReasons.TruncatedTopic);
         await AnnounceAsync(MigrationRecords.Truncate, change, route, cancellation);
     }
 

@@ -125,7 +125,7 @@ internal sealed class TablesTarget : ITarget
         }
         catch (MissingRowException missing)
         {
-            throw TableRefusedException.CopyFirst(missing.Table, CopyReasons.MissingRow);
+            throw TableRefusedException.CopyFirst(missing.Table, CopyReasons.UnfitChange);
         }
         finally
         {

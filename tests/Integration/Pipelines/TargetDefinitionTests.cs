@@ -105,7 +105,8 @@ public sealed class TargetDefinitionTests(PipelineServers servers, BinlogServers
         await pipeline.Source.RunAsync("UPDATE felt SET tone = 'low'; ALTER TYPE tone RENAME VALUE 'ok' TO 'well'",
             "INSERT INTO felt VALUES (2)");
         await pipeline.UntilEqualAsync();
-        Assert.DoesNotContain("copying public.felt: a migration", (await servers.MillraceAsync()).Errors);
+        Assert.DoesNotMatch(
+            @"copying public\.felt: (a migration|the target cannot)", (await servers.MillraceAsync()).Errors);
         Assert.DoesNotContain("refuses", await pipeline.CommandAsync(0, "status"));
     }
 

@@ -3,6 +3,7 @@ using Millrace.Commands.Answers;
 using Millrace.Configuration;
 using Millrace.Connect.Config;
 using Millrace.Core.Configs;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Web.Manifests;
@@ -22,6 +23,7 @@ internal static class ConfigDocsCommand
         var connectors = new Option<bool>("--connectors") { Description = "Explain connectors' properties instead." };
         var targets = new Option<bool>("--targets") { Description = "List what pipelines' targets guarantee instead." };
         var pipelines = new Option<bool>("--pipelines") { Description = "List the options of pipelines instead." };
+        var reasons = new Option<bool>("--copy-reasons") { Description = "List why tables are copied instead." };
         var schema = new Option<bool>("--schema") { Description = "Print the JSON Schema of apply's file instead." };
         var command = new DocumentedCommand(
             "docs", "Explain the settings of a server, in Markdown.", "millrace config docs retention",
@@ -31,6 +33,7 @@ internal static class ConfigDocsCommand
             connectors,
             targets,
             pipelines,
+            reasons,
             schema,
         };
         command.SetAction(result =>
@@ -43,6 +46,8 @@ internal static class ConfigDocsCommand
                 TargetReference.Write(Console.Out, Plugins.All, result.GetValue(text)!);
             else if (result.GetValue(pipelines))
                 OptionReference.Write(Console.Out, result.GetValue(text)!);
+            else if (result.GetValue(reasons))
+                CopyReasonReference.Write(Console.Out, result.GetValue(text)!);
             else
                 Write(Console.Out, result.GetValue(text)!);
         });
