@@ -48,7 +48,8 @@ public sealed class ExplainedMigrationCodeTests(Servers servers) : IDisposable
         await JudgeAsync(scene, "ALTER TABLE t RENAME id TO nr", "key_changed");
 
         // A slow copy shows its reason in the table's own row too.
-        await scene.BeginResyncAsync("public.t", rowsPerSecond: 1);
+        await scene.ChangeAsync("INSERT INTO t SELECT generate_series(100, 10000)");
+        await scene.BeginResyncAsync("public.t", rowsPerSecond: 100);
         var table = (await StatusAsync(scene))["tables"]![0]!;
         Assert.Equal(("requested", "a user has requested it"), ($"{table["reason_code"]}", $"{table["reason"]}"));
         await scene.CommandAsync(0, "delete");

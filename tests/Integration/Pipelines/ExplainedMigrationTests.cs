@@ -63,14 +63,16 @@ public sealed class ExplainedMigrationTests(PipelineServers servers, BinlogServe
         await JudgeAsync(pipeline, "ALTER TABLE t MODIFY n bigint", "alter");
         await JudgeAsync(pipeline, "ALTER TABLE t MODIFY v varchar(5)", "copy");
         await JudgeAsync(pipeline, "ALTER TABLE t RENAME TO s", "alter", table: "s");
-        await JudgeAsync(pipeline, "RENAME TABLE s TO u", "alter", table: "u");
+        await JudgeAsync(pipeline, "ALTER TABLE s RENAME TO r, ADD z int", "copy", table: "r");
+        await JudgeAsync(pipeline, "RENAME TABLE r TO u", "alter", table: "u");
         await JudgeDropAsync(pipeline, "stop");
 
         await File.WriteAllTextAsync(_file, new string(' ', 200_000), TestContext.Current.CancellationToken);
         Assert.Contains("128 KiB", await pipeline.CommandAsync(2, "explain", _file));
     }
 
-    private async Task ExplainAsync(TestPipeline pipeline, string sql, string steps)
+    /// <summary>Returns the code of the target's copy; null if it needs none.</summary>
+    private async Task<string?> ExplainAsync(TestPipeline pipeline, string sql, string steps)
     {
         await File.WriteAllTextAsync(
             _file, $"-- saved on Windows\r\n{sql};\r\n", Encoding.Unicode, TestContext.Current.CancellationToken);
@@ -78,17 +80,21 @@ public sealed class ExplainedMigrationTests(PipelineServers servers, BinlogServe
         var costs = JsonNode.Parse(await pipeline.CommandAsync(code, "explain", _file, "--json"))!["costs"]!.AsArray();
         Assert.Equal(steps, string.Join(' ', costs.Select(cost => $"{cost!["step"]}")));
         Assert.Contains("line 2: ", await pipeline.CommandAsync(code, "explain", _file));
+        return (string?)costs[0]!["reason_code"];
     }
 
     /// <param name="steps">The target's step, and then that of the topics.</param>
     private async Task JudgeAsync(TestPipeline pipeline, string sql, string steps, string table = "t")
     {
         var before = await LastCopyAsync(pipeline);
-        await ExplainAsync(pipeline, sql, steps);
+        var code = await ExplainAsync(pipeline, sql, steps);
         await pipeline.Source.RunAsync(sql, $"INSERT INTO {table} (id) VALUES ({++_lastId})");
         var hasCopied = await LastCopyAsync(pipeline) != before;
         Assert.Single(await pipeline.Target.LinesAsync($"SELECT id FROM {table} WHERE id = {_lastId}"));
         Assert.True(hasCopied == steps.StartsWith("copy", StringComparison.Ordinal), $"{sql}: copied is {hasCopied}");
+        var history = JsonNode.Parse(await pipeline.SendAsync(HttpMethod.Get, $"pipelines/{_name}"))!["history"]!;
+        var shown = history.AsArray().Select(it => (string?)it!["reason_code"]).Last(it => it is not null);
+        Assert.Equal(code, hasCopied ? shown : null);
     }
 
     private async Task JudgeDropAsync(TestPipeline pipeline, string steps = "stop nothing")
