@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Status;
@@ -16,7 +17,8 @@ internal sealed class Follower(TargetCursor cursor)
     /// <summary>So many unread frames make a backlog.</summary>
     private const int MinBacklogFrames = 200;
 
-    /// <summary>How long a backlog's transactions share a commit, if the target <see cref="TargetAbilities.WritesAhead"/>.
+    /// <summary>
+    /// How long a backlog's transactions share a commit, if the target <see cref="TargetAbilities.WritesAhead"/>.
     /// </summary>
     private static readonly TimeSpan BacklogCommitInterval = TimeSpan.FromSeconds(2);
 
@@ -73,7 +75,7 @@ internal sealed class Follower(TargetCursor cursor)
         foreach (var tables in lost.GroupBy(it => (Reason: target.CopyReasonOf(it), HasRows: target.IsHalfAltered(it))))
         {
             var (reason, keepsRows) = tables.Key;
-            cursor.State = cursor.State.Order(tables, reason ?? "the target has lost it", keepsRows);
+            cursor.State = cursor.State.Order(tables, reason ?? CopyReasons.LostTable, keepsRows);
         }
         return lost;
     }
@@ -93,14 +95,19 @@ internal sealed class Follower(TargetCursor cursor)
                 var entries = await journal.NextAsync();
                 Idle?.NoteOmitted(reader.Omitted);
                 var applying = ApplyAsync(entries, reader.SeenEnd, cancellation);
-                await journal.DuringAsync(applying, gathersMany: _deferredAt is not null || _target.Abilities.ReadsRowsBack);
+                var gathersMany = _deferredAt is not null || _target.Abilities.ReadsRowsBack;
+                await journal.DuringAsync(applying, gathersMany);
                 isEnded = await applying || (!_isWithinTransaction && EndsAt(cursor.Position))
                     || (entries.Count == 0 && !_isWithinTransaction && await LookAroundAsync(cancellation));
             }
         }
         catch (TableRefusedException refused) when (IsAboutToBeCopied(refused))
         {
-            throw new TableRefusedException(refused.Table, refused.Message, refused) { IsExpected = true };
+            throw new TableRefusedException(refused.Table, refused.Message, refused)
+            {
+                IsExpected = true,
+                CopyReason = cursor.State.Tables[refused.Table].CopyReason ?? refused.CopyReason,
+            };
         }
     }
 
@@ -180,25 +187,22 @@ internal sealed class Follower(TargetCursor cursor)
                 when _target.Abilities.KeepsHistory || state.Takes(migration):
                 _changes.Add(change);
                 cursor.State = state.Apply(migration, names) with { }; // A new instance gets a commit of its own.
-                if (migration is { After: not null, IsDeparture: false } && _target.NeedsRows(migration))
-                    cursor.State =
-                        cursor.State.OrderAfter(migration, names.FullName, "a migration has changed its rows");
+                if (migration is { After: not null, IsDeparture: false }
+                    && _target.CopyReasonAfter(migration) is { } reason)
+                    cursor.State = cursor.State.OrderAfter(migration, names.FullName, reason);
                 if (migration is { Before: null } or { RenamesTable: true, IsDeparture: false })
                     RepeatOrder(names.FullName, state);
                 break;
             case ChangeEntry { Migration: { Before.FullName: var followed } rename }
                 when state.TakesChangesOf(followed) && state.Tables[rename.Table.FullName].IsDue:
                 // Its later rows would have no table, so the target stands still before this transaction.
-                throw new TableRefusedException(followed, $"{followed} gets the name of a table that awaits its copy")
-                {
-                    IsExpected = true,
-                    CopyReason = "it gets the name of a table that awaits its copy",
-                };
+                throw TableRefusedException.CopyOf(followed, CopyReasons.NameAwaitsCopy);
             case ChangeEntry { Migration: { } migration, Table: { } names }:
                 cursor.State = state.PassOver(migration, names);
                 break;
             case ChangeEntry change:
-                if (change.Table is null || _target.Abilities.KeepsHistory || state.TakesChangesOf(change.Table.FullName))
+                if (change.Table is null || _target.Abilities.KeepsHistory
+                    || state.TakesChangesOf(change.Table.FullName))
                     _changes.Add(change);
                 cursor.State = change.Table is null ? state : state.Meet(change.Table);
                 break;
@@ -219,9 +223,10 @@ internal sealed class Follower(TargetCursor cursor)
         if (entry is ChangeEntry { Migration: { After: not null, IsDeparture: false } migration, Table: { } names })
         {
             _migrated.Add(names.FullName);
-            var changesRows = MigratedRows.Change(migration) || (migration.RenamesTable && !_target.Abilities.ComparesRows);
+            var changesRows = MigratedRows.Change(migration)
+                || (migration.RenamesTable && !_target.Abilities.ComparesRows);
             if (_orders.Exists(it => it.Tables?.Contains(names.FullName) == true)
-                || (isWritten && changesRows && _target.NeedsRows(migration)))
+                || (isWritten && changesRows && _target.CopyReasonAfter(migration) is not null))
                 _unfilled.Add(names.FullName);
         }
         if (entry is CopyEntry { Tables: { } ordered })
@@ -252,8 +257,8 @@ internal sealed class Follower(TargetCursor cursor)
     private void RepeatOrder(string name, TargetState before)
     {
         if (_orders.Find(it => it.Tables?.Contains(name) == true) is { } order)
-            cursor.State = cursor.State.Order([name], order.Reason);
-        else if (before.Tables.GetValueOrDefault(name) is { IsDue: true, HasConsent: true, Reason: { } reason })
+            cursor.State = cursor.State.Order([name], CopyReasons.Of(order));
+        else if (before.Tables.GetValueOrDefault(name) is { HasConsent: true, CopyReason: { } reason })
             cursor.State = cursor.State.Order([name], reason);
     }
 
@@ -268,8 +273,10 @@ internal sealed class Follower(TargetCursor cursor)
 
     private async Task CommitAsync(CancellationToken cancellation)
     {
+        Invariant.That(!_isWithinTransaction && !IsAtomic);
         if (Idle?.SkipsCommit(_target.Durable?.Offset) == true && ReferenceEquals(cursor.State, cursor.Stored))
         {
+            Invariant.That(_changes.Count == 0);
             cursor.Pass();
             return;
         }
