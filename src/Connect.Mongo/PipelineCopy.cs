@@ -72,7 +72,7 @@ internal sealed class PipelineCopy(CopySetup setup, IClientSessionHandle session
             setup.Context.Repaired(repair.Table.FullName, repair.Repaired);
         foreach (var repair in _repairs)
         {
-            if (setup.Order.ReportsExtraRows(repair.Table.FullName))
+            if (setup.Order.Of(repair.Table.FullName).ReportsExtraRows)
                 rules.Drops.ReportExtraRows(repair.Table.FullName, repair.Kept);
             rules.Drops.ReportDeletedRows(repair.Table.FullName, repair.Deleted);
         }

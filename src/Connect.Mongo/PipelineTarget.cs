@@ -158,7 +158,7 @@ internal sealed class PipelineTarget(
             {
                 context.Withdraw(it => it.Name == SharedPlaces.FindingName && it.Table == table.FullName);
             }
-            if (!retained[table].KeepsRows && order.MayHaveUsersRows(table.FullName)
+            if (!retained[table].KeepsRows && order.Of(table.FullName).MayHaveUsersRows
                 && await usersRows.AreKeptAsync(described, Owned(table), obstacles: [], order, cancellation))
                 retained[table] = retained[table] with { KeepsRows = true };
             _owners.Claim(Owned(table), order);

@@ -109,7 +109,7 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
             return null;
         var columns = key.Union(shared.Keys.Except(incomparable)).Select(name => shared[name]).ToList();
         var forms = columns.Select((it, i) => CheckedTable.FormOf(it.Source, it.Mapped is not null, i < key.Count));
-        var filter = pass.Rules.ConditionOf(table);
+        var filter = pass.Plan.Tables.ConditionOf(table);
         return new CheckedPair(result,
             Side(SourceOf(creation), new TableName(names.Schema, names.Name), column => column.Source, filter),
             Side(Target, copy.Name, column => column.Target, rows: null),

@@ -21,7 +21,7 @@ internal static class LateKeys
     public static bool Suits(WantedTable table, CopyOrder order, JdbcSettings settings) =>
         table is { IsTranslated: false, Described.Table.EstimatedRows: >= MinRows }
         && table.Definition is { KeyPart.Role: PartRole.PrimaryKey, PartitionKey: null, Ancestors: null }
-        && order.Incomplete.Contains(table.FullName) && !order.KeepsExtraRows(table.FullName)
+        && order.Incomplete.Contains(table.FullName) && !order.Of(table.FullName).KeepsExtraRows
         && order.Limit?.Tables.ContainsKey(table.FullName) != true // A later view replaces rows by their keys.
         && settings is { KeepsFields: true, Casts.Texts.Count: 0, SkippedMigrations.Count: 0 }
         && order.View is IRawCopyView raw && raw.CanCopy(table.Described.Table);

@@ -23,7 +23,7 @@ internal sealed class ExtraRows(Database database, TargetContext context, CopyOr
 
     public long Count { get; private set; }
 
-    public bool AreKept => order.KeepsExtraRows(FullName);
+    public bool AreKept => order.Of(FullName).KeepsExtraRows;
 
     private string FullName => table.Table.Names.FullName;
 
@@ -55,17 +55,17 @@ internal sealed class ExtraRows(Database database, TargetContext context, CopyOr
         }
         if (AreKept || Count == 0)
             return [];
-        if (order.AsksBeforeDeleting(FullName))
+        if (order.Of(FullName).AsksBeforeDeleting)
             throw ExtraRowLog.AskAfterInterruption(context.Config.Name, FullName, ExtraRowLog.Rows(Count));
-        var partition = FollowsDroppedPartitions ? null : order.DroppedPartitionOf(FullName);
+        var partition = FollowsDroppedPartitions ? null : order.Of(FullName).DroppedPartition;
         if (partition is not null && !SavesDroppedPartitions)
             throw _log.AskAbout(partition, Count);
         await SaveAsync(_log, name, filled, cancellation);
         if (partition is not null && _log.Saved < Count)
             throw _log.AskAbout(partition, Count);
-        if (order.MayBeOnlyCopy(FullName))
+        if (order.Of(FullName).MayBeOnlyCopy)
             _log.RequireSaved(Count);
-        if (_log.Saved < Count && !order.HasConsent(FullName))
+        if (_log.Saved < Count && !order.Of(FullName).HasConsent)
             await _log.RequireOwnAsync(order, Count, await countAdded(), cancellation);
         return filled;
     }
@@ -75,7 +75,7 @@ internal sealed class ExtraRows(Database database, TargetContext context, CopyOr
     /// <exception cref="TableRefusedException">Replacing them needs the user's consent.</exception>
     public async Task ReleaseReplacedAsync(TableName name, string rows, CancellationToken cancellation)
     {
-        if (!order.MayBeOnlyCopy(FullName))
+        if (!order.Of(FullName).MayBeOnlyCopy)
             return;
         _replaced += await CountAsync(rows, cancellation);
         if (_replaced > 0)

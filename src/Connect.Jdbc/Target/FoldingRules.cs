@@ -36,7 +36,7 @@ internal sealed class FoldingRules(Database database, ConnectorConfig capture)
     /// </summary>
     public bool Allows(ChangeEntry change)
     {
-        if (change.Row is not { Bytes: <= Row.LargeBytes, Headers: var headers })
+        if (change.Row is not { Bytes: <= Row.LargeBytes, IsDerived: false, Headers: var headers })
             return false;
         if (!ReferenceEquals(headers, _plainHeaders) && !headers.All(header => IsPlain(header.Key)))
             return false;

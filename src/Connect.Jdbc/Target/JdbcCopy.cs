@@ -85,7 +85,7 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
             _loads.Add(new TableLoad(table, name, order, _loaders)
             {
                 // A table that keeps its rows gets earlier changes, which must precede the copied rows.
-                MayLoadInPlace = order.Incomplete.Contains(fullName) || (!exists && !order.KeepsExtraRows(fullName)),
+                MayLoadInPlace = order.Incomplete.Contains(fullName) || (!exists && !order.Of(fullName).KeepsExtraRows),
                 IsShared = Database.Settings.SharesTables,
                 Extra = new ExtraRows(Database, target.Context, order, table),
                 Bounds = exists ? await BoundsAsync(table, cancellation) : null,
@@ -148,9 +148,9 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
     private async Task<string?> BoundsAsync(DescribedTable table, CancellationToken cancellation)
     {
         var name = table.Table.Names.FullName;
-        if (order.BoundsOf(name) is not { } bounds || !PartitionBounds.ArePortable(bounds, table.Key)
+        if (order.Of(name).Bounds is not { } bounds || !PartitionBounds.ArePortable(bounds, table.Key)
             || !Database.TakesPartitionBounds || order.Filters.ContainsKey(name)
-            || order.KeepsExtraRows(name) || await Database.DescribeAsync(NameOf(table), cancellation) is not { } copy)
+            || order.Of(name).KeepsExtraRows || await Database.DescribeAsync(NameOf(table), cancellation) is not { } copy)
             return null;
         var isAlike = PairedTable.Of(table, copy, Database, target.Context) is { } paired
             && paired.Columns.Take(paired.Keys).All(key => key.Source == key.Target)

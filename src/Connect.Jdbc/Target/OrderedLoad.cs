@@ -50,7 +50,7 @@ internal sealed class OrderedLoad(
         var (database, fullName) = (target.Database, table.Table.Names.FullName);
         if (order.Limit is not { } limit || !limit.Tables.TryGetValue(fullName, out var stored)
             || (stored is null && !IsLarge(table)) || !order.View.RunsQueries
-            || order.KeepsExtraRows(fullName) || order.Filters.ContainsKey(fullName)
+            || order.Of(fullName).KeepsExtraRows || order.Filters.ContainsKey(fullName)
             || table.Creation?.Product != TypeMapping.Postgres)
             return null;
         var catalog = new TargetDefinitions(database);

@@ -63,7 +63,7 @@ internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder 
         {
             HasChildren = _hasChildren,
             Extra = Extra,
-            AddedColumns = order.AddedColumnsOf(FullName),
+            AddedColumns = order.Of(FullName).AddedColumns,
         }.RunAsync(_stage, _replaced, cancellation);
 
     public Task DropStageAsync(Database database, CancellationToken cancellation) =>

@@ -15,9 +15,9 @@ internal sealed class AttachedKeys(string condition, List<AttachedKeys.Interval>
     public string Condition => condition;
 
     /// <summary>Returns null if the whole table is to be read.</summary>
-    public static AttachedKeys? Of(Func<string, string?> boundsOf, DescribedTable table)
+    public static AttachedKeys? Of(string? bounds, DescribedTable table)
     {
-        if (boundsOf(table.Table.Names.FullName) is not { } bounds || table.Creation is not { } creation)
+        if (bounds is null || table.Creation is not { } creation)
             return null;
         var unmasked = creation.Table.Columns.Where(column => !column.IsMasked).Select(column => column.Name);
         return table.ParseBounds?.Invoke(bounds, [.. table.Key.Intersect(unmasked)]);

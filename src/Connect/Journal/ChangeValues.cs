@@ -40,6 +40,11 @@ internal sealed class ChangeValues(JsonRecords keys, JsonRecords values)
         return change.Record.KeyBytes is { IsNull: false } json ? keys.Read(json.Prefix, json.Own) : default;
     }
 
+    /// <summary>The schema of <see cref="ValueOf"/>, for which it reads no value if a prefix has it.</summary>
+    public Schema? SchemaOf(ChangeEntry change) =>
+        (change.Row?.Definition.ValuePrefix ?? change.Record.ValueBytes.Prefix) is { } prefix
+            ? values.SchemaOf(prefix) : ValueOf(change).Schema;
+
     /// <exception cref="FormatException">The value does not match its schema.</exception>
     public (Schema? Schema, Value Value) ValueOf(ChangeEntry change)
     {
@@ -85,15 +90,18 @@ internal sealed class ChangeValues(JsonRecords keys, JsonRecords values)
     private Blocks BlocksOf(StoredRow row, ReadOnlyMemory<byte> place, Schema envelope)
     {
         var name = row.Definition.Name;
-        if (_blocks.TryGetValue(name, out var last) && (NeedsOnlyNames || place.Span.SequenceEqual(last.Place)))
+        if (_blocks.TryGetValue(name, out var last) && last.AreDerived == row.IsDerived
+            && (NeedsOnlyNames || place.Span.SequenceEqual(last.Place)))
             return last;
         if (_blocks.Count >= MaxTables)
             _blocks.Clear();
         var (source, transaction) = row.Events.BlocksOf(row);
-        return _blocks[name] = new Blocks(place.ToArray(), Read("source", source), Read("transaction", transaction));
+        return _blocks[name] =
+            new Blocks(place.ToArray(), row.IsDerived, Read("source", source), Read("transaction", transaction));
 
-        Value Read(string field, byte[] json) => values.ReadLiteral(envelope.Fields![envelope.IndexOf(field)], json);
+        Value Read(string field, byte[] json) =>
+            envelope.IndexOf(field) is >= 0 and var at ? values.ReadLiteral(envelope.Fields![at], json) : default;
     }
 
-    private sealed record Blocks(byte[] Place, Value Source, Value Transaction);
+    private sealed record Blocks(byte[] Place, bool AreDerived, Value Source, Value Transaction);
 }

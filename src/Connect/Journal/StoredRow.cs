@@ -31,6 +31,9 @@ internal sealed record StoredRow(RowDefinition Definition, ReadOnlyMemory<byte> 
 
     public required DateTimeOffset Time { get; init; }
 
+    /// <summary>Whether a rule has made it, so that it may replace a row whatever its operation.</summary>
+    public bool IsDerived { get; init; }
+
     public int Bytes => Key.Length + Value.Length;
 
     /// <summary>Debezium's op: c, r, u or d.</summary>

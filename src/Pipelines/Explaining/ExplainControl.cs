@@ -5,9 +5,7 @@ using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Cutover;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
-using Millrace.Pipelines.Rules;
-using Millrace.Pipelines.Rules.Filters;
-using Millrace.Pipelines.Rules.Pseudonyms;
+using Millrace.Pipelines.Rules.Plans;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
@@ -69,7 +67,7 @@ internal sealed class ExplainControl(IConnectors connectors, IReadOnlyList<SqlTa
         foreach (var sql in sqlSources.Where(it => it.Source.Capture == stored.Status.Capture))
         {
             var lists = capture.For(sql.Source.Reader, connectors.Plugins);
-            var ofSql = WithRules(sql.Forecast, new TableRules(scheme, sql.Source.AsSink()));
+            var ofSql = WithRules(sql.Forecast, new TablePlans(sql.Source.AsSink(), scheme));
             await AddAsync(SqlSource.ReaderPrefix + sql.Name, lists, sql.Tables, ofSql);
         }
         var writer = stored.Status.HasOwnTopics ? stored.Name : capture.Name;
@@ -111,14 +109,16 @@ internal sealed class ExplainControl(IConnectors connectors, IReadOnlyList<SqlTa
             : new StoredPipeline(connectors, sql.Source, sql.Tables.Select(table => table.Name), problem: null);
     }
 
-    private static Forecast WithRules(Forecast forecast, TableRules rules) => (change, migration) =>
+    private static Forecast WithRules(Forecast forecast, TablePlans plan) => (change, migration) =>
     {
+        if (plan.Of((migration.Before ?? migration.Table).FullName).Mode is not null)
+            return Cost.Unknown("the table has a --mode or --source-name, which is not analyzed");
+        if (plan.HidesIn(migration))
+            return Cost.Unknown("the table has pseudonyms or excluded columns, which are not analyzed");
         var cost = forecast(change, migration);
-        var concernsRules = !rules.All.IsEmpty && migration.After is { } table
-            && RuledTarget.Concerns(rules, migration, (migration.Before ?? table).FullName);
-        return concernsRules && (cost.IsCheap || cost.IsCopy)
-            ? Cost.Unknown("the table is copied, or the pipeline stops if --where or --rename no longer fits")
-            : cost;
+        if (migration.After is not null && plan.Tables.Concerns(migration) && (cost.IsCheap || cost.IsCopy))
+            return Cost.Unknown("the table is copied, or the pipeline stops if --where or --rename no longer fits");
+        return cost.IsCheap && plan.CopyReasonAfter(migration) is { } reason ? Cost.Copy(reason) : cost;
     };
 
     private static async Task<Forecast> ForecastOfAsync(
@@ -128,21 +128,16 @@ internal sealed class ExplainControl(IConnectors connectors, IReadOnlyList<SqlTa
         if (!pipeline.Sink.IsKeyed(context.Config))
             return (_, _) => Cost.Unknown("the target keeps a list of changes, which is not analyzed");
         await context.Kept.ReadAsync(cancellation);
-        var rules = new TableRules(stored.Pair.Source, context.Config.Given);
-        var pseudonyms = new PseudonymRules(stored.Definition);
+        var plan = new TablePlans(context.Config.Given, stored.Pair.Source, stored.Pair.Target.Limits);
         var abilities = FollowedAlterations.OfStore(stored.Pair.Target.Limits.Alters, context.Deletions);
         if (pipeline.Sink is IRestrictedStore store)
             abilities &= ~store.RuledOutBy(context.Config);
         Forecast forecast = new StoreForecast(context, abilities).Of;
         if (pipeline.Sink is IForecastTarget target)
             forecast = await target.ForecastAsync(context, cancellation);
-        forecast = WithRules(forecast, rules);
+        forecast = WithRules(forecast, plan);
         return (change, migration) =>
         {
-            if (rules.ModeOf((migration.Before ?? migration.Table).FullName) is not null)
-                return Cost.Unknown("the table has a --mode or --source-name, which is not analyzed");
-            if (pseudonyms.Concerns(migration.Before) || pseudonyms.Concerns(migration.After))
-                return Cost.Unknown("the table has pseudonyms or excluded columns, which are not analyzed");
             var cost = forecast(change, migration);
             if (!cost.IsCheap && !cost.IsCopy)
                 return cost;

@@ -11,9 +11,7 @@ using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Readers;
 using Millrace.Pipelines.Released;
-using Millrace.Pipelines.Rules;
-using Millrace.Pipelines.Rules.Filters;
-using Millrace.Pipelines.Rules.Modes;
+using Millrace.Pipelines.Rules.Plans;
 using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Running;
 using Millrace.Pipelines.Sinks;
@@ -122,7 +120,9 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         var mark = await _state.MarkOfAsync(name, cancellation);
         if (mark is { Stage: not CutoverStage.Activated })
             throw mark.RefusalOf(name);
-        var pseudonyms = new PseudonymSession(config);
+        var scheme = plugins.SourceOf(source);
+        var plan = Sql is null ? TablePlans.Of(plugins, config, source) : new(Sql.Source.AsSink(), scheme);
+        var pseudonyms = plan.Pseudonyms;
         var context = ContextOf(config, source, _state, pseudonyms, isActive: mark is not null);
         var own = OwnTopics.Of(name, config.Given, source.Given);
         if (own is not null)
@@ -133,15 +133,12 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         var database = ((ICapturePlugin)plugins.Of(source.Given)).CopySourceOf(source, context.Log);
         Target = await (writesTopics ? TopicsTarget.OpenAsync(plugins, context, own, cancellation)
             : (Sql?.Open ?? OpenSinkAsync)(context, cancellation));
-        var journal = HiddenValues.Watch(JournalOf(source), source, pseudonyms.Rules);
-        var scheme = plugins.SourceOf(source);
-        var rules = new TableRules(scheme, Sql?.Source.AsSink() ?? config.Given);
-        Target = WithRules(Target, rules, database, context);
+        var journal = HiddenValues.Watch(JournalOf(source), source, pseudonyms);
         var selection = new TableSelection(source);
-        var ruled = rules.All.IsEmpty ? Target : new RuledTarget(Target, rules, context);
-        return new RunParts(journal, database, pseudonyms.Before(ruled, scheme))
+        var sink = (plugins.Of(config.Given) as SinkPlugin)?.Sink;
+        return new RunParts(journal, database, plan.IsEmpty ? Target : new RuleStage(Target, plan, context, sink, database))
         {
-            UnderPseudonyms = new PseudonymChange(pseudonyms.Rules, database, rules, context).OrderAsync,
+            UnderPseudonyms = new PseudonymChange(pseudonyms, database, plan.Tables, context).OrderAsync,
             Cutover = mark,
             Kept = kept,
             Sharing = isPipeline ? host.CopyPartners.OfTarget(source, database)
@@ -149,15 +146,14 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             Mark = (found, token) => _state.MarkAsync(name, found, token),
             IsUndone = (id, token) => UndoneCutover.IsNotedAsync(context, id, token),
             IsStillSafe = async token => isPipeline && await IsStillSafeAsync(context, token),
-            Hidden = isPipeline ? [.. HidingOptionsOf(source), .. pseudonyms.Hidden] : [],
+            Hidden = isPipeline ? [.. HidingOptionsOf(source), .. pseudonyms.HidingOptions] : [],
             Lists = isPipeline ? ListsOf(source) : null,
             Reselect = new Reselection(plugins, source).RunAsync,
             Deletions = DeletionsOf(context, writesTopics),
             SourceName = isPipeline ? SourceNameOf(context) : null,
             SnapshotLimitOf = table => SnapshotLimits.Find(source, table, Listed(table)),
-            Rules = rules.All,
+            Rules = plan.Tables.All,
             Casts = PipelineDefinition.CastsOf(config.Given).Texts,
-            Recast = Target.RecastAsync,
             Selects = table => selection.Includes(Listed(table)),
             RequireCopyable = Sql is null ? _ => { } : it => SnapshotLimits.RequireNone(source, it, Listed(it)),
             IsCaptureBusy = IsCaptureBusy,
@@ -171,7 +167,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     }
 
     private TargetContext ContextOf(
-        ConnectorConfig config, ConnectorConfig source, StateTopic state, PseudonymSession pseudonyms, bool isActive) =>
+        ConnectorConfig config, ConnectorConfig source, StateTopic state, PseudonymRules pseudonyms, bool isActive) =>
         new(config, source, host.Connectors.BootstrapServers)
         {
             IsActive = isActive,
@@ -185,8 +181,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             Notes = state.NotesOf(name),
             NotesOfOthers = NotesOfOthersAsync,
             PlainSinks = PlainSinks,
-            Hides = pseudonyms.Rules.Hides,
-            Excludes = pseudonyms.Rules.Excludes,
+            Hides = pseudonyms.Hides,
+            Excludes = pseudonyms.Excludes,
             IsOfOwnSource = (other, token) =>
                 new DatabaseIdentities(host.Connectors, token).IsOfSourceAsync(other, config, source),
         };
@@ -219,21 +215,6 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
 
     private bool IsCaptureBusy() => host.Connectors.States.Any(
         it => it.Name == capture && Progress.NowMs - CaptureReport.Of(it).ActiveAtMs < BusyMs);
-
-    /// <summary>Puts the modes before a target, and before those the rules of an analytic one.</summary>
-    private ITarget WithRules(ITarget store, TableRules rules, ICopySource database, TargetContext context)
-    {
-        var plugins = host.Connectors.Plugins;
-        if (plugins.Of(context.Config.Given) is not SinkPlugin { Sink: var sink })
-            return store;
-        var target = store;
-        if (rules.HasModes)
-            target = Target = new ModeTarget(store, rules.ModeOf, sink, context);
-        if (store.Abilities.KeepsHistory || context.Source?.HasDefinitions != true
-            || LimitsOf(context.Config) is not { DerivesColumns: true } limits)
-            return target;
-        return new StoreSession(store, sink, database, context) { Rules = rules }.Around(target, limits);
-    }
 
     /// <summary>The capture's topics restart with it, so their lists need no watch.</summary>
     private IJournal JournalOf(ConnectorConfig source) => name == capture ? host.Connectors.JournalOf(source)

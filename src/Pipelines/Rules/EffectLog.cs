@@ -1,6 +1,7 @@
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Data;
 
 namespace Millrace.Pipelines.Rules;
 
@@ -10,6 +11,12 @@ internal sealed record RowEffect(string Table, string Key)
 {
     /// <summary>The columns that become null; none if the row is deleted.</summary>
     public IReadOnlyList<string> Nulled { get; init; } = [];
+
+    /// <summary>An effect on the row whose key has these values.</summary>
+    public static RowEffect Of(string table, Value[] key) => new(table, Value.OfItems(key).ToString());
+
+    /// <summary>The reverse of <see cref="Of"/>.</summary>
+    public IReadOnlyList<Value> KeyValues() => Value.OfJson(Key).Items;
 }
 
 /// <summary>

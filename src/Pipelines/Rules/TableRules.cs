@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Millrace.Connect;
 using Millrace.Connect.Copying;
@@ -5,21 +6,23 @@ using Millrace.Connect.Journal;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Rules.Filters.Syntax;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Rules;
 
 /// <summary>A pipeline's row filters and target names, and the checks that its commands and its copies share.
-/// Owned by one task.</summary>
+/// Thread-safe.</summary>
+/// <param name="source">Null for a caller that needs no filter in SQL.</param>
 /// <param name="sink">The properties of the pipeline's sink.</param>
-internal sealed class TableRules(SourceScheme source, IReadOnlyDictionary<string, string> sink)
+internal sealed class TableRules(SourceScheme? source, IReadOnlyDictionary<string, string> sink)
 {
-    private readonly Dictionary<string, RowFilter> _filters = [];
+    private readonly ConcurrentDictionary<string, RowFilter> _filters = [];
 
     /// <summary>By the tables' full names.</summary>
     public ImmutableDictionary<string, TableRule> All { get; } = PipelineDefinition.RulesOf(sink);
 
-    public bool MayBreakCascades => source.HidesCascades && All.Keys.Any(IsFiltered);
+    public bool MayBreakCascades => HidesCascades && All.Keys.Any(IsFiltered);
 
     public bool IsFiltered(string table) => All.GetValueOrDefault(table)?.Where is not null;
 
@@ -27,12 +30,24 @@ internal sealed class TableRules(SourceScheme source, IReadOnlyDictionary<string
 
     public bool HasModes => SharesTables || All.Values.Any(rule => rule.Mode is not null);
 
+    private bool HidesCascades => source?.HidesCascades == true;
+
     /// <summary>Null for a mirror that the pipeline has to itself.</summary>
     public string? ModeOf(string table) =>
         All.GetValueOrDefault(table)?.Mode ?? (SharesTables ? TableRule.SharedMirror : null);
 
     public RowFilter? FilterOf(string table) => All.GetValueOrDefault(table)?.Where is not { } text ? null
-        : _filters.GetValueOrDefault(table) ?? (_filters[table] = RuleOptions.Parse(table, text));
+        : _filters.GetOrAdd(table, RuleOptions.Parse, text);
+
+    /// <summary>Whether a migration may not fit the rules, so that it is left to a copy.</summary>
+    public bool Concerns(Migration migration)
+    {
+        var former = (migration.Before ?? migration.Table).FullName;
+        var hasRule = All.ContainsKey(former) || All.ContainsKey(migration.Table.FullName);
+        Func<string, bool>? isTested =
+            FilterOf(former) is { } filter ? column => filter.Columns.Any(it => it.MayBe(column)) : null;
+        return !All.IsEmpty && CheapestStep.ConcernsRules(migration, hasRule, isTested);
+    }
 
     /// <summary>A table's filter in the source's SQL; null if it has none.</summary>
     /// <exception cref="ConnectorException">The filter does not fit the table.</exception>
@@ -41,6 +56,7 @@ internal sealed class TableRules(SourceScheme source, IReadOnlyDictionary<string
         var name = table.Table.Names.FullName;
         if (FilterOf(name) is not { } filter)
             return null;
+        ArgumentNullException.ThrowIfNull(source);
         RuleNeeds.Filters.Require(source);
         try
         {
@@ -79,7 +95,7 @@ internal sealed class TableRules(SourceScheme source, IReadOnlyDictionary<string
     /// <summary>Names a cascade into this table that the target cannot repeat; null if there is none.</summary>
     public string? BrokenCascadeOf(TableDefinition table)
     {
-        foreach (var part in source.HidesCascades ? table.AllParts : [])
+        foreach (var part in HidesCascades ? table.AllParts : [])
         {
             if (part.Parent is not { } parent)
                 continue;

@@ -89,21 +89,30 @@ internal sealed class CopyStart(
             Missed = plan.Missed,
             Dropped = [.. plan.Dropped],
             IsAbsent = plan.Selects,
-            KeepsExtraRows = table => retained.Includes(table) || _parts.Kept?.Of(table)?.HasRows == true,
             Archives = retained.Archives,
-            MayHaveUsersRows = retained.WithUsersRows.Contains,
             ChangesOf = (table, token) => _search.RowsAsync(from, at, name => name == table, token),
             MigrationsOf = (table, token) => _search.MigrationsAsync(from, at, table, token),
-            IsOnlyBehind = behind.Contains,
-            MayHaveLostRows = table => state.Tables[table] is { KeepsUsersRows: false, IsRequested: false },
-            HasConsent = table => state.Tables[table].HasConsent,
-            AsksBeforeDeleting = table => state.Tables[table].AsksBeforeDeleting,
-            MayBeOnlyCopy = table => state.Tables[table].MayBeOnlyCopy,
-            DroppedPartitionOf = table => state.Tables[table].DroppedPartition,
-            BoundsOf = table => bounded.Contains(table) ? state.BoundsOf(table) : null,
-            AddedColumnsOf = table => state.Tables[table].AddedColumns ?? [],
-            ChangedColumnsOf = table => state.Tables[table].ChangedColumns ?? [],
+            Of = OrderOf,
         };
+
+        TableOrder OrderOf(string name)
+        {
+            var table = state.Tables.GetValueOrDefault(name);
+            return new TableOrder
+            {
+                KeepsExtraRows = retained.Includes(name) || _parts.Kept?.Of(name)?.HasRows == true,
+                MayHaveUsersRows = retained.WithUsersRows.Contains(name),
+                IsOnlyBehind = behind.Contains(name),
+                MayHaveLostRows = table is { KeepsUsersRows: false, IsRequested: false },
+                HasConsent = table?.HasConsent == true,
+                AsksBeforeDeleting = table?.AsksBeforeDeleting == true,
+                MayBeOnlyCopy = table?.MayBeOnlyCopy == true,
+                DroppedPartition = table?.DroppedPartition,
+                Bounds = bounded.Contains(name) ? state.BoundsOf(name) : null,
+                AddedColumns = table?.AddedColumns ?? [],
+                ChangedColumns = table?.ChangedColumns ?? [],
+            };
+        }
     }
 
     private static HashSet<string> CurrentAfter(CopyPlan plan) =>

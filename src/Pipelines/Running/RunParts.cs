@@ -38,10 +38,6 @@ internal sealed record RunParts(IJournal Journal, ICopySource Source, ITarget Ta
     /// <summary>The cast rules that the target applies.</summary>
     public IReadOnlyList<string> Casts { get; init; } = [];
 
-    /// <inheritdoc cref="ITarget.RecastAsync"/>
-    public Func<IReadOnlyList<JournalTable>, CancellationToken, Task<List<string>>> Recast { get; init; } =
-        Target.RecastAsync;
-
     /// <summary>Whether the capture's definition has changed since the source was made from it.</summary>
     public Func<CancellationToken, Task<bool>> IsOutdated { get; init; } = _ => Task.FromResult(false);
 

@@ -93,7 +93,7 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
         if (parts.Casts.SequenceEqual(state.Casts ?? []))
             return state;
         var written = state.NamesOf(table => table.TakesChanges || table.PassedFrom is not null);
-        var recast = await parts.Recast(written, cancellation);
+        var recast = await parts.Target.RecastAsync(written, cancellation);
         return state.Order(recast, CopyReasons.CastsChanged) with { Casts = parts.Casts };
     }
 

@@ -7,7 +7,7 @@ using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
-using Millrace.Pipelines.Rules.Modes;
+using Millrace.Pipelines.Rules.Plans;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 
@@ -113,7 +113,8 @@ internal sealed class ScratchPlace
     {
         Context = Context with { Notes = new MemoryNotes(new(((MemoryNotes)Context.Notes).Texts)) };
         var target = await SinkTarget.OpenAsync(Sink, Context, cancellation);
-        return Modes.Count == 0 ? target : new ModeTarget(target, ModeOf, Sink, Context);
+        var plan = new TablePlans(Context.Config.Given) { ModeOf = ModeOf };
+        return Modes.Count == 0 ? target : new RuleStage(target, plan, Context, Sink, source: null);
     }
 
     public async Task RemoveAsync(CancellationToken cancellation)

@@ -99,7 +99,7 @@ internal sealed class Drops(
             await Kept.KeepAsync(name, inherited, cancellation);
             await Kept.SetAsync(former, null, cancellation);
         }
-        if (Kept.Of(name) is null && !order.KeepsExtraRows(name) && usersColumns is null or [])
+        if (Kept.Of(name) is null && !order.Of(name).KeepsExtraRows && usersColumns is null or [])
             return Retention.None;
         var rows = await count(table, cancellation);
         var kept = rows == 0 ? new KeptTable() : Surviving(table, rows);
@@ -110,7 +110,7 @@ internal sealed class Drops(
         if (Kept.Of(name) is not null)
             await Kept.SetAsync(name, kept, cancellation);
         return rows == 0 ? Retention.None
-            : new(kept.HasRows || hasOldKeys || order.KeepsExtraRows(name), [.. kept.Columns, .. usersColumns ?? []]);
+            : new(kept.HasRows || hasOldKeys || order.Of(name).KeepsExtraRows, [.. kept.Columns, .. usersColumns ?? []]);
     }
 
     /// <summary>Before the drop of a renamed table: leaves it to the user if it has more than its successor.</summary>

@@ -35,7 +35,7 @@ internal sealed class SharedPlaces(TargetContext context)
         + "keys replace each other", Separate)
     {
         Severity = Severity.Hint,
-        IsWrong = order.MayHaveLostRows(table) && !order.Incomplete.Contains(table) && !order.KeepsExtraRows(table),
+        IsWrong = order.Of(table).MayHaveLostRows && !order.Incomplete.Contains(table) && !order.Of(table).KeepsExtraRows,
         Table = table,
     };
 

@@ -128,7 +128,7 @@ internal sealed partial class SinkTarget
             _context.Found(SharedPlaces.FindingOf(other, PlaceOf(table), table.FullName, order));
         else if (retention.KeepsRows)
             Rules.Drops.ReportExtraRows(table.FullName,
-                order.ReportsExtraRows(table.FullName) ? await CountAsync(Owned(table), cancellation) - count : 0);
+                order.Of(table.FullName).ReportsExtraRows ? await CountAsync(Owned(table), cancellation) - count : 0);
         else if (!KeepsHistory && await CountAsync(Owned(table), cancellation) <= count)
             WithdrawKeptRows(table.FullName);
         else

@@ -39,10 +39,10 @@ internal sealed partial class SinkTarget
         DescribedTable described, Retention retention, CopyOrder order, CancellationToken cancellation)
     {
         var table = described.Table.Names;
-        if (!order.MayHaveUsersRows(table.FullName) || await TablesForAsync(table, cancellation) is not { } tables)
+        if (!order.Of(table.FullName).MayHaveUsersRows || await TablesForAsync(table, cancellation) is not { } tables)
             return false;
         List<string> obstacles =
-            tables.HasDefinitions ? [.. order.ChangedColumnsOf(table.FullName).Except(retention.Columns)] : [];
+            tables.HasDefinitions ? [.. order.Of(table.FullName).ChangedColumns.Except(retention.Columns)] : [];
         return await _usersRows.AreKeptAsync(described, Owned(table), obstacles, order, cancellation);
     }
 
@@ -77,7 +77,7 @@ internal sealed partial class SinkTarget
     private bool SavesReplacedRows(string table, CopyOrder order)
     {
         var hidden = new TableSelection(_context.Capture);
-        return order.MayHaveLostRows(table) && Rules.Known.Of(table)?.Names.Any(IsHidden) != true;
+        return order.Of(table).MayHaveLostRows && Rules.Known.Of(table)?.Names.Any(IsHidden) != true;
 
         bool IsHidden(string column) =>
             hidden.Masks(table, column) || hidden.Omits(table, column) || _context.Hides(table, column);
@@ -162,7 +162,7 @@ internal sealed partial class SinkTarget
             Rules.Drops.ReportDeletedRows(table, exact);
         else if (loader.OldRows - loader.Rows is > 0 and var fewer)
             Rules.Drops.ReportDeletedRows(table, $"at least {ExtraRowLog.Rows(fewer)}");
-        else if (loader.OldRows != 0 && order.MayHaveLostRows(table))
+        else if (loader.OldRows != 0 && order.Of(table).MayHaveLostRows)
             Rules.Drops.ReportDeletedRows(table, loader.OldRows is { } old ? $"any of its {old} old rows" : "any rows");
     }
 

@@ -25,7 +25,7 @@ internal sealed partial class SinkTarget
         if (order.Limit is not { } limit || !limit.Tables.TryGetValue(table.FullName, out var stored)
             || (stored is null && !TablePart.IsLarge(described)))
             return null;
-        var isMirror = _records.DeliversAll && !order.KeepsExtraRows(table.FullName)
+        var isMirror = _records.DeliversAll && !order.Of(table.FullName).KeepsExtraRows
             && !order.Filters.ContainsKey(table.FullName);
         if (!isMirror || _context.Source?.Filters?.KeyOrderOf(described) is not { } keys || Tables is not { } tables
             || LayoutOf(described) is not null

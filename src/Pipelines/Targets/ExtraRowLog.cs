@@ -88,14 +88,14 @@ internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
     public void Report(CopyOrder order, long count)
     {
         context.Withdraw(it => it.Name == KeptFinding && (it.Table ?? table.FullName) == table.FullName);
-        if (count == 0 || !order.ReportsExtraRows(table.FullName))
+        if (count == 0 || !order.Of(table.FullName).ReportsExtraRows)
             return;
-        var finding = order.KeepsExtraRows(table.FullName) ? Kept(order, count) : Deleted(count);
+        var finding = order.Of(table.FullName).KeepsExtraRows ? Kept(order, count) : Deleted(count);
         context.Noted(finding.Problem);
         context.Found(finding with { Severity = Severity.Hint, Table = table.FullName });
     }
 
-    /// <summary>Call it after the copy's commit, for the rows of a table that <see cref="CopyOrder.MayBeOnlyCopy"/>.
+    /// <summary>Call it after the copy's commit, for the rows of a table that <see cref="TableOrder.MayBeOnlyCopy"/>.
     /// </summary>
     public void ReportReplaced(long count)
     {
@@ -108,7 +108,7 @@ internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
         context.Found(finding with { Severity = Severity.Hint, Table = table.FullName });
     }
 
-    /// <summary>Stops the copy of a table that <see cref="CopyOrder.MayBeOnlyCopy"/> unless so many rows are saved.
+    /// <summary>Stops the copy of a table that <see cref="TableOrder.MayBeOnlyCopy"/> unless so many rows are saved.
     /// </summary>
     /// <exception cref="TableRefusedException">Overwriting them needs the user's consent.</exception>
     public void RequireSaved(long count)

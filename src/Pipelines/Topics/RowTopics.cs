@@ -90,7 +90,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
         foreach (var described in order.Tables)
         {
             var table = described.Table.Names;
-            var isWhole = described.Creation is { MayMissChanges: false } && !order.KeepsExtraRows(table.FullName)
+            var isWhole = described.Creation is { MayMissChanges: false } && !order.Of(table.FullName).KeepsExtraRows
                 && !_withOmissions.Contains(table.FullName);
             var copied = routes.Assign(table).OutdatedBy(null) with { Dropped = [], HasNewKeys = false };
             routes.Set(table.FullName, copied with { Origins = isWhole ? [] : null });

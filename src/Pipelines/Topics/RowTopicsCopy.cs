@@ -58,7 +58,8 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
         {
             var isWhole = topics.Routes.Find(described.Table.Names.FullName)
                 is { IsOutdated: false, HasNewKeys: false, Origins: [] };
-            await CopyAsync(described, isWhole ? AttachedKeys.Of(order.BoundsOf, described) : null, stop);
+            var bounds = isWhole ? order.Of(described.Table.Names.FullName).Bounds : null;
+            await CopyAsync(described, AttachedKeys.Of(bounds, described), stop);
         }
         await output.FlushAsync(stop);
     }, cancellation);
@@ -146,20 +147,20 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
         var name = table.FullName;
 
         // A reader that has removed an old row already would apply its delete to the row that the copy writes.
-        if (live.IsAmbiguous && described.Key.Count == 0 && !order.KeepsExtraRows(name))
+        if (live.IsAmbiguous && described.Key.Count == 0 && !order.Of(name).KeepsExtraRows)
             await DeleteAsync(table, ranges, record => live.TakeExtra(record, onlyFormerKeys: false), cancellation);
 
         // A reader that finds rows by columns of its own takes the delete of a former key for that of the present row.
         var hasOtherFields = live.HasFormerKeys;
         var hasOtherTexts = !hasOtherFields && described.Key.Count > 0 && topics.Routes.Assign(table).HasNewKeys;
-        var deletesFirst = !order.KeepsExtraRows(name) && (hasOtherFields || hasOtherTexts);
+        var deletesFirst = !order.Of(name).KeepsExtraRows && (hasOtherFields || hasOtherTexts);
         if (deletesFirst && hasOtherTexts)
             await FindExtraAsync(described.Table, live, cancellation);
         if (deletesFirst)
             await DeleteAsync(table, ranges, it => live.TakeExtra(it, onlyFormerKeys: hasOtherFields), cancellation);
         var writesAll = deletesFirst && described.Key.Count > 0;
         await WriteRowsAsync(described.Table, null, row => live.Lacks(row.Record) || writesAll, cancellation);
-        if (!order.KeepsExtraRows(name) && live.HasExtra)
+        if (!order.Of(name).KeepsExtraRows && live.HasExtra)
             await DeleteAsync(table, ranges, record => live.TakeExtra(record, onlyFormerKeys: false), cancellation);
     }
 

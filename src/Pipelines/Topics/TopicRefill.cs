@@ -86,7 +86,7 @@ internal sealed class TopicRefill(WholeTopic whole, TopicsOutput output, Request
 
     /// <summary>Whether only migrations have ordered a copy. Any other cause but a gap counts as consent.</summary>
     public static bool MayReplace(CopyOrder order, string table) =>
-        !order.HasConsent(table) && !order.Incomplete.Contains(table) && !order.KeepsExtraRows(table);
+        !order.Of(table).HasConsent && !order.Incomplete.Contains(table) && !order.Of(table).KeepsExtraRows;
 
     public async Task StepAsync(CancellationToken cancellation)
     {

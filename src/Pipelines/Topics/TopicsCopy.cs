@@ -52,7 +52,8 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
         await output.FlushAsync(stop); // The comparison must see the changes before the view.
         foreach (var described in order.Tables.Where(table => table.Creation?.Table.IsUnlogged != true))
         {
-            var attached = IsWhole(described.Table.Names.Topic) ? AttachedKeys.Of(order.BoundsOf, described) : null;
+            var bounds = IsWhole(described.Table.Names.Topic) ? order.Of(described.Table.Names.FullName).Bounds : null;
+            var attached = AttachedKeys.Of(bounds, described);
             await CopyAsync(described, attached, stop);
         }
         await ReleaseAsync(next: null, stop);
@@ -74,7 +75,7 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
         var records = ranges.Values.Sum(range => range.End - range.Next) ?? 0;
         using var published = new PublishedRows(access, table.Names, ranges.Count)
         {
-            KeepsExtraRows = order.KeepsExtraRows(name),
+            KeepsExtraRows = order.Of(name).KeepsExtraRows,
             Within = attached,
             Clear = await Hidden.BeginAsync(table.Names, cancellation),
         };

@@ -67,7 +67,7 @@ internal sealed class WholeTopics
         foreach (var described in order.Tables)
         {
             var table = described.Table.Names;
-            var isWhole = described.Creation is { MayMissChanges: false } && !order.KeepsExtraRows(table.FullName);
+            var isWhole = described.Creation is { MayMissChanges: false } && !order.Of(table.FullName).KeepsExtraRows;
             if (starts.TryGetValue(table.Topic, out var start))
                 ByName = ByName.Remove(table.Topic);
             else if (Find(table.Topic) is { Former: null } known)

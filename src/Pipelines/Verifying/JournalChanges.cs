@@ -1,7 +1,6 @@
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Verifying;
-using Millrace.Pipelines.Sinks;
 
 namespace Millrace.Pipelines.Verifying;
 
@@ -10,7 +9,7 @@ namespace Millrace.Pipelines.Verifying;
 internal sealed class JournalChanges : IAsyncDisposable
 {
     private readonly VerificationPass _pass;
-    private readonly TableRecords _records;
+    private readonly PlannedRows _planned;
     private readonly RowComparison _rows;
     private readonly ChangedRows _changed;
     private readonly StoreRows? _store;
@@ -20,9 +19,9 @@ internal sealed class JournalChanges : IAsyncDisposable
     private Task<IReadOnlyList<JournalEntry>>? _reading;
     private long _offset;
 
-    public JournalChanges(VerificationPass pass, TableRecords records, ISinkReader reader, RowComparison rows)
+    public JournalChanges(VerificationPass pass, PlannedRows planned, ISinkReader reader, RowComparison rows)
     {
-        (_pass, _records, _rows, _changed) = (pass, records, rows, new ChangedRows(reader, rows));
+        (_pass, _planned, _rows, _changed) = (pass, planned, rows, new ChangedRows(reader, rows));
         _store = reader as StoreRows;
         _journal = pass.Connectors.JournalOf(pass.Capture);
         _changes = pass is { IsStalled: false, Position: { } start }
@@ -65,8 +64,7 @@ internal sealed class JournalChanges : IAsyncDisposable
 
     private void Take(JournalTable table, ChangeEntry change)
     {
-        var written = _pass.Pseudonyms.RewriteOf(table.FullName)?.Invoke(change.Record) ?? change.Record;
-        if (_records.Convert(table, written).Record is not { } record)
+        if (_planned.Records.Convert(table, _planned.Shown(change)).Record is not { } record)
             return;
         foreach (var topic in _store?.TopicsChangedBy(table, record) ?? [])
             _rows.Changed(topic, id: null);

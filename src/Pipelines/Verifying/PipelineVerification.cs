@@ -9,6 +9,7 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Verifying;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Repairs;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Status;
 
 namespace Millrace.Pipelines.Verifying;
@@ -185,15 +186,14 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
             .OpenViewAsync(0, pass.Position?.Source, cancellation))
         {
             tables = [.. view.Tables.Where(table => only?.Contains(table.Names.FullName) != false)];
-            described = checksums is null && !pass.Rules.HasModes && !StoreRows.AreNeeded(pass) ? []
+            described = checksums is null && !pass.Plan.Tables.HasModes && !pass.Plan.ReshapesRows ? []
                 : await view.DescribeAsync(tables, cancellation);
         }
-        described = [.. described.Select(pass.Pseudonyms.Describe)];
-        var byMode = described.ToLookup(
-            table => table.HasPseudonyms || pass.Rules.ModeOf(table.Table.Names.FullName) is not null);
+        described = [.. described.Select(table => pass.Plan.Pseudonyms.Apply(table))];
+        var byChecksums = described.ToLookup(table => pass.Plan.Of(table).AllowsChecksums);
         var unread = checksums is null ? tables.ConvertAll(table => table.Names)
-            : await checksums.CompareAsync(pass, [.. byMode[false]], cancellation);
-        unread = [.. unread.Union(byMode[true].Select(table => table.Table.Names))];
+            : await checksums.CompareAsync(pass, [.. byChecksums[true]], cancellation);
+        unread = [.. unread.Union(byChecksums[false].Select(table => table.Table.Names))];
         if (Status is { IsStream: true, Tables: var followed })
         {
             var own = OwnTopics.Of(name, pass.Config.Given, pass.Capture.Given);

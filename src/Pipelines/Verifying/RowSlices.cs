@@ -4,9 +4,6 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Connect.Verifying;
-using Millrace.Pipelines.Rules.Filters.Syntax;
-using Millrace.Pipelines.Rules.Modes;
-using Millrace.Pipelines.Sinks;
 using Millrace.Schemas.Changes;
 
 namespace Millrace.Pipelines.Verifying;
@@ -20,7 +17,7 @@ namespace Millrace.Pipelines.Verifying;
 internal sealed class RowSlices(
     VerificationPass pass, Dictionary<string, DescribedTable> tables, IReadOnlyList<JournalTable> all) : ISliceReader
 {
-    private readonly TableRecords _records = new(pass.Sink, pass.Config);
+    private readonly PlannedRows _planned = new(pass);
     private readonly ScannedSource _source = new(VerifiedSource.Of(pass.Connectors, pass.Capture), pass.Sink,
         pass.Config, pass.Connectors.BootstrapServers, _ => { });
 
@@ -28,15 +25,14 @@ internal sealed class RowSlices(
 
     private ISinkReader Reader => _reader ?? throw new InvalidOperationException("the target is not open");
 
-    private ILookup<string, JournalTable> Places => field ??= all.ToLookup(_records.RoutedTopicOf);
+    private ILookup<string, JournalTable> Places => field ??= all.ToLookup(_planned.Records.RoutedTopicOf);
 
     public async Task OpenAsync(CancellationToken cancellation)
     {
         _reader = await SinkPlugin.OpenReaderAsync(pass.Sink, pass.Config, cancellation);
         foreach (var names in tables.Values.Select(it => it.Table.Names))
-            (_reader as ITableCounter)?.Include(names, _records.RoutedTopicOf(names));
-        _reader = CurrentRows.Of(_reader, tables.Values, pass.Rules.ModeOf, _records);
-        _reader = StoreRows.Of(_reader, finder: null, pass, tables.Values);
+            (_reader as ITableCounter)?.Include(names, _planned.Records.RoutedTopicOf(names));
+        _reader = _planned.Around(_reader, tables.Values);
         pass.Scanner = await _source.OpenAsGuestAsync([.. tables.Keys], cancellation);
     }
 
@@ -62,14 +58,14 @@ internal sealed class RowSlices(
     {
         using var rows = new RowComparison(Reader, new ChangeReader(pass.Config[SinkProperties.Placeholder]));
         pass.ReadPosition();
-        await using var changes = followsChanges ? new JournalChanges(pass, _records, Reader, rows) : null;
-        var result = rows.Of(_records.RoutedTopicOf(table));
+        await using var changes = followsChanges ? new JournalChanges(pass, _planned, Reader, rows) : null;
+        var result = rows.Of(_planned.Records.RoutedTopicOf(table));
         var unjudged = _source.Unjudged;
-        var (after, hasAllRows) = await ScanAsync(table.FullName, start, rows, cancellation);
+        var (after, hasAllRows) = await ScanAsync(table, start, rows, cancellation);
         result.Problems += _source.Unjudged - unjudged;
         if (start.After is null)
             await rows.FindMissingColumnsAsync(result, _source.Fields, cancellation);
-        var isWhole = hasAllRows && result.Problems == 0 && _records.HasOnePlace(table)
+        var isWhole = hasAllRows && result.Problems == 0 && _planned.Records.HasOnePlace(table)
             && Places[result.Name].Count() == 1;
         result.ExtraRows.AlwaysLists = true;
         await rows.FindExtraRowsAsync(result, isWhole && !start.IgnoresExtraRows, cancellation);
@@ -86,26 +82,24 @@ internal sealed class RowSlices(
 
     /// <summary>The target is read between the source's queries, so that none of those waits for it.</summary>
     private async Task<(IReadOnlyList<string>? After, bool HasAllRows)> ScanAsync(
-        string table, SliceStart start, RowComparison rows, CancellationToken cancellation)
+        JournalTable table, SliceStart start, RowComparison rows, CancellationToken cancellation)
     {
         var (after, isDecided) = (start.After, true);
         var size = Math.Min(start.Rows, RowComparison.ChunkSize);
-        _source.Rewrite = pass.Pseudonyms.RewriteOf(table);
-        _source.Selects = pass.Rules.FilterOf(table) is not { } filter ? null : record =>
+        _planned.Select(_source, table, isCompared: () =>
         {
-            var truth = record.Row is { } row ? filter.Of(row) : Truth.True;
-            isDecided &= truth != Truth.Undecided;
-            return truth == Truth.True;
-        };
+            isDecided = false;
+            return false;
+        });
         _source.Reads = async (scanner, take) =>
         {
             for (var read = 0; read == 0 || (after is not null && read < start.Rows); read += size)
             {
-                after = await scanner.ScanAsync(table, after, size, take, cancellation);
+                after = await scanner.ScanAsync(table.FullName, after, size, take, cancellation);
                 await rows.CompareAsync(cancellation);
             }
         };
-        await _source.ScanAsync([table], Reader, rows, cancellation);
+        await _source.ScanAsync([table.FullName], Reader, rows, cancellation);
         return (after, start.After is null && after is null && isDecided);
     }
 }

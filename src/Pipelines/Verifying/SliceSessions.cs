@@ -1,6 +1,7 @@
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Rules.Pseudonyms;
 
 namespace Millrace.Pipelines.Verifying;
 
@@ -40,8 +41,7 @@ internal sealed class SliceSessions(VerificationPass pass, IReadOnlyList<string>
     /// <summary>Checksums know nothing of a mode, or of a transform that changes values.</summary>
     private IChecksumTarget? ChecksumsOf(DescribedTable table) =>
         pass.Sink is IChecksumTarget target && table.Creation is not null && target.HasChecksums(pass.Config)
-        && !table.HasPseudonyms
-        && pass.Rules.ModeOf(table.Table.Names.FullName) is null
+        && pass.Plan.Of(table).AllowsChecksums
         && SinkPipeline.OnlyRoutes(pass.Config) && SinkPipeline.OnlyRoutes(pass.Capture) ? target : null;
 
     private ValueTask CloseReaderAsync()
@@ -58,6 +58,6 @@ internal sealed class SliceSessions(VerificationPass pass, IReadOnlyList<string>
         _all = [.. view.Tables.Select(table => table.Names)];
         var described = await view.DescribeAsync(
             [.. view.Tables.IntersectBy(tables, table => table.Names.FullName)], cancellation);
-        return described.Select(pass.Pseudonyms.Describe).ToDictionary(table => table.Table.Names.FullName);
+        return described.ToDictionary(table => table.Table.Names.FullName, table => pass.Plan.Pseudonyms.Apply(table));
     }
 }

@@ -3,11 +3,10 @@ using Millrace.Connect.Io;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Stored;
-using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Rules.Cascades;
 using Millrace.Pipelines.Rules.Casts;
-using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Pipelines.Rules.Keyless;
+using Millrace.Pipelines.Rules.Plans;
 using Millrace.Pipelines.Sinks;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
@@ -22,33 +21,30 @@ internal sealed class StoreRows : ISinkReader
 {
     private readonly ISinkReader _reader;
     private readonly IRowFinder? _finder;
-    private readonly Loss _allowed;
     private readonly DigestMap<long> _counts;
-    private readonly Dictionary<string, TableCasts> _casts = [];
+    private readonly Dictionary<string, TableConversions> _casts = [];
     private readonly Dictionary<string, RowIds> _keyless = [];
 
     /// <summary>For a child's topic, the tables whose deletes reach it; null if they are not all known.</summary>
     private readonly Dictionary<string, HashSet<string>?> _ancestors = [];
-    private (Schema Given, CastRow Row)? _last;
 
-    private StoreRows(ISinkReader reader, IRowFinder? finder, VerificationPass pass, List<DescribedTable> tables)
+    /// <param name="finder">Null if the target has no row ids.</param>
+    public StoreRows(ISinkReader reader, IRowFinder? finder, TablePlans plans, TableRecords records,
+        IReadOnlyCollection<DescribedTable> tables)
     {
         _reader = reader;
         _finder = finder;
-        _allowed = pass.Config.AllowedLosses;
         _counts = Digests.NewMap<long>();
-        var definition = PipelineDefinition.Of(pass.Config.Given, pass.Capture.Given);
-        var rules = new CastRules(definition.Cast);
-        var records = new TableRecords(pass.Sink, pass.Config);
         var byName = tables.ToDictionary(it => it.Table.Names.FullName);
         foreach (var table in tables)
         {
             var topic = records.RoutedTopicOf(table.Table.Names);
-            if (TableCasts.Of(rules, table.Creation?.After) is { Columns.Count: > 0 } casts)
+            var plan = plans.Of(table);
+            if (plan.Casts is { } casts)
                 _casts[topic] = casts;
-            if (RowIds.AreNeeded(table))
+            if (plan.HasRowIds)
                 _keyless[topic] = new RowIds(table.Table.Names);
-            if (definition.FollowCascades == true && CascadeLink.AllOf(table).Any(link => link.ActsOnDelete()))
+            if (plans.Options.FollowCascades == true && CascadeLink.AllOf(table).Any(link => link.ActsOnDelete()))
                 _ancestors[topic] = AncestorsOf(table, byName);
         }
     }
@@ -57,16 +53,6 @@ internal sealed class StoreRows : ISinkReader
     public DigestStore Digests { get; } = new();
 
     public bool RowsMove => _reader.RowsMove;
-
-    public static bool AreNeeded(VerificationPass pass) => pass.Sink is not ICastTarget
-        && PipelineDefinition.Of(pass.Config.Given, pass.Capture.Given)
-            is { Cast.Count: > 0 } or { RowIds: true } or { FollowCascades: true };
-
-    /// <summary>Returns the same reader if the pipeline has none of those rules.</summary>
-    /// <param name="finder">Null if no table without a key is compared.</param>
-    public static ISinkReader Of(
-        ISinkReader reader, IRowFinder? finder, VerificationPass pass, IEnumerable<DescribedTable> tables) =>
-        AreNeeded(pass) ? new StoreRows(reader, finder, pass, [.. tables]) : reader;
 
     /// <summary>The topics in which a change concerns rows that it does not name.</summary>
     public IEnumerable<string> TopicsChangedBy(JournalTable table, SinkRecord change)
@@ -150,14 +136,7 @@ internal sealed class StoreRows : ISinkReader
         return found;
     }
 
-    private SinkRecord Converted(SinkRecord record)
-    {
-        if (record.Row is not { } row || !_casts.TryGetValue(record.Topic, out var casts))
-            return record;
-        if (_last is not { } last || !ReferenceEquals(last.Given, row.Schema))
-            _last = last = (row.Schema, casts.For(row.Schema));
-        var shape = last.Row;
-        Value[] values = [.. row.Values.Select((value, at) => shape.Expected(at, value, _allowed))];
-        return record with { Row = new Struct(shape.Schema, values) };
-    }
+    private SinkRecord Converted(SinkRecord record) =>
+        record.Row is { } row && _casts.TryGetValue(record.Topic, out var casts)
+            ? record with { Row = casts.Expected(row) } : record;
 }

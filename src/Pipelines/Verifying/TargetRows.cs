@@ -4,9 +4,6 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Connect.Verifying;
-using Millrace.Pipelines.Rules.Filters.Syntax;
-using Millrace.Pipelines.Rules.Modes;
-using Millrace.Pipelines.Sinks;
 using Millrace.Schemas.Changes;
 
 namespace Millrace.Pipelines.Verifying;
@@ -18,14 +15,13 @@ namespace Millrace.Pipelines.Verifying;
 /// <param name="described">At least the tables that have a mode.</param>
 internal sealed class TargetRows(VerificationPass pass, IReadOnlyList<DescribedTable> described)
 {
-    private readonly TableRecords _records = new(pass.Sink, pass.Config);
+    private readonly PlannedRows _planned = new(pass);
 
     public async Task CompareAsync(List<JournalTable> tables, CancellationToken cancellation)
     {
         var servers = pass.Connectors.BootstrapServers;
         await using var stored = await SinkPlugin.OpenReaderAsync(pass.Sink, pass.Config, cancellation);
-        var reader = CurrentRows.Of(stored, described, pass.Rules.ModeOf, _records);
-        reader = StoreRows.Of(reader, stored as IRowFinder, pass, described);
+        var reader = _planned.Around(stored, described);
         using var digests = (reader as StoreRows)?.Digests;
         await using var source = new ScannedSource(
             VerifiedSource.Of(pass.Connectors, pass.Capture), pass.Sink, pass.Config, servers, pass.Notes.Add);
@@ -34,13 +30,13 @@ internal sealed class TargetRows(VerificationPass pass, IReadOnlyList<DescribedT
 
         // A table that is empty in the source has no record that would lead the reader to it.
         foreach (var names in tables)
-            (stored as ITableCounter)?.Include(names, _records.RoutedTopicOf(names));
+            (stored as ITableCounter)?.Include(names, _planned.Records.RoutedTopicOf(names));
 
         // Without checksums the pass has just caught up, and each wait may take a whole interval between commits.
         if (pass.Sink is IChecksumTarget)
             await pass.CatchUpAsync(cancellation);
         pass.ReadPosition();
-        await using (var changes = new JournalChanges(pass, _records, reader, rows))
+        await using (var changes = new JournalChanges(pass, _planned, reader, rows))
         {
             rows.Pause = async () =>
             {
@@ -61,11 +57,9 @@ internal sealed class TargetRows(VerificationPass pass, IReadOnlyList<DescribedT
     private async Task ScanAsync(JournalTable table, ScannedSource source, ISinkReader reader, RowComparison rows,
         CancellationToken cancellation)
     {
-        var result = rows.Of(_records.RoutedTopicOf(table));
+        var result = rows.Of(_planned.Records.RoutedTopicOf(table));
         var unjudged = source.Unjudged;
-        source.Rewrite = pass.Pseudonyms.RewriteOf(table.FullName);
-        source.Selects = pass.Rules.FilterOf(table.FullName) is not { } filter ? null
-            : record => record.Row is not { } row || filter.Of(row) is Truth.True or Truth.Undecided;
+        _planned.Select(source, table, isCompared: () => true);
         await source.ScanAsync([table.FullName], reader, rows, cancellation);
         await rows.FindMissingColumnsAsync(result, source.Fields, cancellation);
         result.ExtraRows.AlwaysLists = true;

@@ -9,8 +9,7 @@ using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Connect.Verifying;
 using Millrace.Pipelines.Products;
-using Millrace.Pipelines.Rules;
-using Millrace.Pipelines.Rules.Pseudonyms;
+using Millrace.Pipelines.Rules.Plans;
 using Millrace.Pipelines.Status;
 
 namespace Millrace.Pipelines.Verifying;
@@ -50,9 +49,7 @@ internal sealed class VerificationPass(
 
     public ISink Sink { get; } = ((SinkPlugin)connectors.Plugins.Of(config.Given)).Sink;
 
-    public TableRules Rules { get; } = new(connectors.Plugins.SourceOf(capture), config.Given);
-
-    public PseudonymSession Pseudonyms { get; } = new(config);
+    public TablePlans Plan { get; } = TablePlans.Of(connectors.Plugins, config, capture);
 
     /// <summary>The results, by the tables' full names.</summary>
     public OrderedDictionary<string, TableResult> Tables { get; } = [];

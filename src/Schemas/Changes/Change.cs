@@ -40,7 +40,9 @@ public readonly record struct Change(ChangeOperation Operation)
     public Value Document { get; init; }
 
     /// <summary>Debezium's op: c, r, u, d, t or m; null if the value is no envelope.</summary>
-    public string? Code => !IsEnvelope ? null : Operation switch
+    public string? Code => IsEnvelope ? CodeOf(Operation) : null;
+
+    internal static string CodeOf(ChangeOperation operation) => operation switch
     {
         ChangeOperation.Create => "c",
         ChangeOperation.Read => "r",

@@ -28,6 +28,10 @@ public sealed class ChangeReader
     /// <summary>The header of a change in MySQL whose session had foreign keys off, so that it had no cascades.
     /// </summary>
     public const string UncheckedHeader = "__millrace.unchecked";
+
+    /// <summary>A changed key is a delete with the new key in a header, and then a create with the old one.</summary>
+    internal const string OldKeyHeader = "__debezium.oldkey", NewKeyHeader = "__debezium.newkey";
+
     private readonly byte[] _bytes;
     private readonly byte[] _base64;
     private readonly Value _uuid;

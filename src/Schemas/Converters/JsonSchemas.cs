@@ -8,6 +8,9 @@ namespace Millrace.Schemas.Converters;
 /// <summary>Parses the schemas that Kafka Connect's JsonConverter writes.</summary>
 internal static class JsonSchemas
 {
+    /// <summary>The reverse of <see cref="Schema.ToString"/>.</summary>
+    public static Schema Parse(string json) => Parse(JsonElement.Parse(json));
+
     /// <param name="json">The schema.</param>
     /// <param name="shared">
     /// The fields of earlier schemas, by the hash of their text. Most of a change event's schema is the same for all

@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
@@ -10,6 +11,35 @@ namespace Millrace.Schemas.Journal;
 internal static class CellValues
 {
     private static readonly byte[] NullLiteral = [.. "null"u8];
+    private static readonly Value Placeholder = Value.Of(ChangeReader.DefaultPlaceholder);
+
+    /// <summary>What an event has in place of an unchanged or verbatim value, which a header then names.</summary>
+    public static Value WithoutMark(Value value, Schema schema) => value.Kind switch
+    {
+        DataKind.Unchanged when schema.Type == "string" => Placeholder,
+        DataKind.Unchanged or DataKind.Verbatim => default,
+        _ => value,
+    };
+
+    /// <summary>The reverse of <see cref="Read"/>, for a value of which the source has no text.</summary>
+    public static void Write(Value value, Schema schema, JsonOutput output)
+    {
+        if (value.Kind is DataKind.Null or DataKind.Verbatim)
+        {
+            Cell.Write(CellKind.Null, [], output);
+        }
+        else if (value.Kind == DataKind.String && schema.Type == "string")
+        {
+            Cell.Write(CellKind.String, value.Utf8.Span, output);
+        }
+        else
+        {
+            var place = Cell.Begin(output);
+            WithoutMark(value, schema).WriteJson(output);
+            var kind = value.Kind == DataKind.Integer ? CellKind.Digits : CellKind.Literal;
+            Cell.End(place, value.IsUnchanged ? CellKind.Unchanged : kind, output);
+        }
+    }
 
     public static void WriteJson(Cell cell, Schema schema, JsonOutput output)
     {

@@ -7,7 +7,7 @@ using Millrace.Core.Model;
 using Millrace.Pipelines;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Rules.Modes;
-using Millrace.Pipelines.Rules.Pseudonyms;
+using Millrace.Pipelines.Rules.Plans;
 using Millrace.Web.Tracing;
 
 namespace Millrace.Web.Erasing;
@@ -22,9 +22,8 @@ internal sealed class TargetErasure(
     public async Task PlanAsync(List<ErasedTable> tables)
     {
         var sink = (await context.Connectors.ConfigAsync(target.Name, cancellation)).Given;
-        var rules = PipelineDefinition.RulesOf(sink);
-        var pseudonyms = PseudonymRules.Of(sink);
-        var keys = new TargetKeys(pseudonyms, PseudonymKey.Of(pseudonyms, sink), Tenancy.Of(sink).SourceName);
+        var rules = new TablePlans(sink);
+        var keys = new TargetKeys(rules, Tenancy.Of(sink).SourceName);
         var linksByTable = new Dictionary<string, List<RowLink>>();
         foreach (var table in tables)
         {
@@ -34,7 +33,7 @@ internal sealed class TargetErasure(
             linksByTable[name] = links;
             if (links.Count < table.Links.Count)
                 plan.Leave("rows", $"{target.Name}: {name}", "a key's column is shifted, cut or excluded there");
-            if (links.Count > 0 && rules.TryGetValue(name, out var rule) && rule.Mode is { } mode)
+            if (links.Count > 0 && rules.Of(name).Mode is { } mode and not TableRule.SharedMirror)
                 await PlanVersionsAsync(names, mode, links, keys.ColumnsOf(table.Key));
         }
         if (await TopicErasure.OpenAsync(context.Client, target.Name + RemovedRows.Suffix, cancellation) is { } saved)

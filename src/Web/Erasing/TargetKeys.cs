@@ -1,12 +1,11 @@
 using Millrace.Connect.Sinks;
-using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Rules.Pseudonyms;
+using Millrace.Pipelines.Rules.Plans;
 
 namespace Millrace.Web.Erasing;
 
 /// <summary>Gives the source's keys the form that they have in one target. Pure.</summary>
 /// <param name="source">The value of --source-name; null without it.</param>
-internal sealed class TargetKeys(PseudonymRules rules, PseudonymKey secret, string? source)
+internal sealed class TargetKeys(TablePlans plan, string? source)
 {
     public IReadOnlyList<string> ColumnsOf(IReadOnlyList<string> columns) =>
         source is null ? columns : [IRowScanner.SourceColumn, .. columns];
@@ -14,14 +13,13 @@ internal sealed class TargetKeys(PseudonymRules rules, PseudonymKey secret, stri
     /// <summary>Returns null if a rule keeps the link's values from telling people apart.</summary>
     public RowLink? LinkOf(string table, RowLink link)
     {
-        var actions = link.Columns.Select(column => rules.ActionOf(table, column)).ToList();
-        if (actions.Exists(it => it is not (null or PseudonymRule.Hmac)))
+        var identities = link.Columns.Select(plan.Of(table).IdentityOf).OfType<Func<string, string>>().ToList();
+        if (identities.Count < link.Columns.Count)
             return null;
         var ids = new HashSet<string>();
         foreach (var id in link.Ids)
         {
-            var values = RowEvent.ValuesOf(id)
-                .Zip(actions, (value, action) => action is null ? value : secret.PseudonymOf(value));
+            var values = RowEvent.ValuesOf(id).Zip(identities, (value, identityOf) => identityOf(value));
             ids.Add(RowEvent.IdOf(source is null ? values : values.Prepend(source)));
         }
         return new RowLink(ColumnsOf(link.Columns), ids);

@@ -5,8 +5,10 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Core.Authorization;
+using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Rules.Filters.Syntax;
+using Millrace.Pipelines.Rules.Plans;
 using Millrace.Schemas.Changes;
 using Millrace.Web.Access;
 using Millrace.Web.Feeds;
@@ -100,26 +102,17 @@ internal sealed record TraceScope(string Capture, IReadOnlyList<TracedTable> Tab
     /// <param name="isApplied">Whether the reader is known to have taken that filter for its older rows too.</param>
     public Verdict FilterIn(IReadOnlyDictionary<string, string> sink, bool isApplied = false)
     {
-        if (Key is null || IsRemoval || !PipelineDefinition.RulesOf(sink).TryGetValue(Tables[0].Name, out var rule)
-            || rule.Where is not { } condition)
+        if (Key is null || IsRemoval || new TablePlans(sink).Of(Tables[0].Name).Filter?.Condition is not { } filter)
             return Verdict.Done;
-        var filter = RuleOptions.Parse(Tables[0].Name, condition);
         var truth = isApplied && Change is null && RowInTopic is { } json
-            ? filter.OfReadable(new ReadableRow(JsonElement.Parse(json))) : Test(filter);
+            ? filter.Of(new ReadableRow(JsonElement.Parse(json)), (test, row) => row.Of(test))
+            : Change is { } change && new TypedChanges().Read(change).After is { } after ? filter.Of(after)
+            : Truth.Undecided;
         return truth switch
         {
             Truth.True => Verdict.Done,
             Truth.Undecided => Verdict.Unknown("its row filter may leave the row out"),
             _ => new Verdict(ReaderState.Filtered, "its row filter leaves the row out"),
         };
-    }
-
-    private Truth Test(RowFilter filter)
-    {
-        if (Change is not { } change
-            || change.Record.Headers.Any(it => it.Key is ChangeReader.UnchangedHeader or ChangeReader.VerbatimHeader))
-            return Truth.Undecided;
-        return ChangeReader.Read(new ChangeValues().ValueOf(change).Value).Row is { } row
-            ? filter.Of(row) : Truth.Undecided;
     }
 }

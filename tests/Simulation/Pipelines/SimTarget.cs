@@ -68,7 +68,7 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
             await StoreAsync(_claimed with { Tables = _open });
         return new Copy(this, world, names, order)
         {
-            Bounded = names.FindAll(name => order.BoundsOf(name) is not null),
+            Bounded = names.FindAll(name => order.Of(name).Bounds is not null),
         };
     }
 
@@ -118,7 +118,7 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
 
         public Task SwitchAsync(CancellationToken cancellation)
         {
-            if (names.Find(it => order.AsksBeforeDeleting(it) && !order.KeepsExtraRows(it)) is { } asked)
+            if (names.Find(it => order.Of(it).AsksBeforeDeleting && !order.Of(it).KeepsExtraRows) is { } asked)
             {
                 world.Asked.Add(asked);
                 throw new TableRefusedException(asked, "it has extra rows");
@@ -130,7 +130,7 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
                 var others = target._open[name] & ~SimSource.Partition;
                 rows = rows.SetItem(name, others | (rows[name] & SimSource.Partition));
             }
-            world.Kept.AddRange(names.Where(order.KeepsExtraRows).Where(
+            world.Kept.AddRange(names.Where(it => order.Of(it).KeepsExtraRows).Where(
                 name => rows.Contains(KeyValuePair.Create(name, target._open.GetValueOrDefault(name)))));
             world.Copies.Add(string.Join(' ', names.Except(Bounded)));
             return world.Call(() => target._open = target._open.SetItems(rows.Where(it => names.Contains(it.Key))));

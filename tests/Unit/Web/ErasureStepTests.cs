@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Rules.Plans;
 using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Web.Erasing;
 
@@ -35,8 +36,12 @@ public sealed class ErasureStepTests
     public void ATargetIsSearchedByPseudonymAndSource()
     {
         const string OfOpenSsl = "6826ef283b750a8985a15d4d7772ca8b9654ea1c2e7fb3568d4e7822b9cce529";
-        var rules = new PseudonymRules(new PipelineRequest { Pseudonym = ["t.mrn: hmac", "t.born: year"] });
-        var keys = new TargetKeys(rules, new PseudonymKey("secret"u8.ToArray()), "east");
+        var definition = new PipelineDefinition(new("from"), new("to")) { Pseudonym = ["t.mrn: hmac", "t.born: year"] };
+        var plans = new TablePlans(new Dictionary<string, string> { [PipelineDefinition.Property] = definition.Encode() })
+        {
+            Key = new PseudonymKey("secret"u8.ToArray()),
+        };
+        var keys = new TargetKeys(plans, "east");
 
         var link = keys.LinkOf("public.t", new RowLink(["mrn", "n"], [RowEvent.IdOf(["p1", "2"])]))!;
 

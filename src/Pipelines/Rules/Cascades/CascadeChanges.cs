@@ -1,4 +1,5 @@
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
@@ -14,16 +15,14 @@ namespace Millrace.Pipelines.Rules.Cascades;
 /// </summary>
 /// <param name="children">The followed ones, by their full names.</param>
 internal sealed class CascadeChanges(
-    ITarget target, StoreSession session, EffectLog effects, Dictionary<string, ChildTable> children)
+    IRuleOutput output, IStoredRows stored, EffectLog effects, Dictionary<string, ChildTable> children)
 {
-    private const string NewKeyHeader = "__debezium.newkey";
-
     private readonly ILookup<string, (ChildTable Child, CascadeLink Link)> _links = children.Values
         .SelectMany(child => child.Links, (child, link) => (Child: child, Link: link))
         .ToLookup(it => it.Link.Parent.FullName);
 
     private readonly Dictionary<string, ExtendedTable> _layouts = [];
-    private readonly StoreEvents _reader = new();
+    private readonly TypedChanges _reader = new();
     private List<ChangeEntry> _events = [];
     private Run? _run;
 
@@ -35,9 +34,8 @@ internal sealed class CascadeChanges(
         if (isParent || (_run is not null && children.ContainsKey(table)))
         {
             var change = _reader.Read(entry);
-            deleted = isParent ? DeletedRowOf(table, entry, change) : null;
-            var isTombstone = !change.IsEnvelope;
-            if (!isTombstone && (deleted is null ? children.ContainsKey(table) : _run?.Table != table))
+            deleted = isParent ? DeletedRowOf(table, change) : null;
+            if (!change.IsTombstone && (deleted is null ? children.ContainsKey(table) : _run?.Table != table))
                 await SearchAsync(cancellation);
         }
         if (deleted is not null && effects.Find(entry.Offset) is { } known)
@@ -56,16 +54,16 @@ internal sealed class CascadeChanges(
 
     /// <summary>Null unless foreign keys have acted on a delete. An update that they act on is left to a copy.
     /// </summary>
-    private Struct? DeletedRowOf(string table, ChangeEntry entry, Change change)
+    private Struct? DeletedRowOf(string table, TypedChange change)
     {
-        if (change.Before is not { } old || StoreEvents.HeaderOf(entry, ChangeReader.UncheckedHeader) is not null)
+        if (change.Before is not { } old || change.HasHeader(ChangeReader.UncheckedHeader))
             return null;
-        var changesKey = StoreEvents.HeaderOf(entry, NewKeyHeader) is not null;
+        var changesKey = change.OtherKey is not null;
         if (change.Operation == ChangeOperation.Delete && !changesKey)
             return _links[table].Any(it => it.Link.ActsOnDelete()) ? old : null;
         foreach (var (child, link) in _links[table].Where(it => it.Link.ActsOnUpdate()))
         {
-            if (changesKey || link.Parent.Columns.Any(column => MayDiffer(old, change.Row, column)))
+            if (changesKey || link.Parent.Columns.Any(column => MayDiffer(old, change.After, column)))
                 throw TableRefusedException.CopyOf(
                     child.Names.FullName, CopyReasons.Cascade.Because($"a key of {table} that it refers to has changed"));
         }
@@ -82,8 +80,8 @@ internal sealed class CascadeChanges(
         var maxRows = effects.FreeRows - run.Rows.Count;
         if (maxRows < 0)
             throw TableRefusedException.CopyOf(run.Table, CopyReasons.TooManyChanges);
-        await target.WriteAsync(_events[..run.Start], cancellation);
-        var found = await new CascadeSearch(session, _links, maxRows)
+        await output.WriteAsync(_events[..run.Start], cancellation);
+        var found = await new CascadeSearch(stored, _links, maxRows)
             .RunAsync(run.Table, run.Rows.ConvertAll(it => it.Row), cancellation);
         foreach (var (i, delete) in run.Rows.Index())
             effects.Add(delete.Offset, i == 0 ? found : []);
@@ -98,10 +96,12 @@ internal sealed class CascadeChanges(
             if (!_layouts.TryGetValue(effect.Table, out var table))
                 _layouts[effect.Table] = table = children[effect.Table].NewLayout();
             var row = new Value[table.Fields.Count];
-            foreach (var (column, value) in table.Key.Zip(Value.OfJson(effect.Key).Items))
+            Array.Fill(row, Value.Unchanged);
+            foreach (var column in effect.Nulled)
+                row[table.Row.IndexOf(column)] = default;
+            foreach (var (column, value) in table.Key.Zip(effect.KeyValues()))
                 row[table.Row.IndexOf(column)] = value;
-            yield return effect.Nulled.Count == 0 ? _reader.DeleteOf(table, row)
-                : _reader.UpdateOf(table, row, effect.Nulled);
+            yield return effect.Nulled.Count == 0 ? table.TombstoneOf(row) : table.UpdateOf(row);
         }
     }
 

@@ -11,7 +11,7 @@ namespace Millrace.Pipelines.Rules.Cascades;
 /// <param name="links">The followed foreign keys, by the full names of their parents.</param>
 /// <param name="maxRows">Beyond so many rows, the tables are copied.</param>
 internal sealed class CascadeSearch(
-    StoreSession session, ILookup<string, (ChildTable Child, CascadeLink Link)> links, int maxRows)
+    IStoredRows rows, ILookup<string, (ChildTable Child, CascadeLink Link)> links, int maxRows)
 {
     private readonly List<RowEffect> _effects = [];
     private readonly HashSet<(string Table, string Key)> _deleted = [];
@@ -41,11 +41,11 @@ internal sealed class CascadeSearch(
         var fields = link.Columns.Union(child.Key).Union(referenced)
             .Join(child.NewLayout().Fields, column => column, it => it.Name, (_, it) => it);
         var read = new ExtendedTable(child.Names, fields, link.Columns, []);
-        var topic = session.TopicOf(child.Names);
+        var topic = rows.TopicOf(child.Names);
         var lookups = parents.Select(row => LookupOf(read, link, row)).OfType<Value[]>()
-            .Select(values => read.RecordOf(values, topic));
+            .Select(values => read.LookupOf(values, topic));
         var gone = new List<Struct>();
-        await foreach (var stored in session.FindAsync(lookups, cancellation))
+        await foreach (var stored in rows.FindAsync(lookups, cancellation))
         {
             Value[] values =
                 [.. read.Fields.Select(it => StoredFields.Read(it.Schema, stored.GetValueOrDefault(it.Name)).Copy())];
@@ -53,7 +53,7 @@ internal sealed class CascadeSearch(
             if (_effects.Count >= maxRows || updatesParent || values.Any(it => it.Kind == DataKind.Verbatim))
                 throw TableRefusedException.CopyOf(name, CopyReasons.Cascade);
             var row = new Struct(read.Row, values);
-            var effect = new RowEffect(name, Value.OfItems([.. child.Key.Select(column => row[column])]).ToString());
+            var effect = RowEffect.Of(name, [.. child.Key.Select(column => row[column])]);
             if (!link.Deletes())
             {
                 _effects.Add(effect with { Nulled = link.Columns });

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks.Stored;
@@ -69,8 +68,7 @@ internal sealed record ChildTable(
     /// <summary>The fields have no defaults, which a reader could put in the place of a null.</summary>
     public ExtendedTable NewLayout()
     {
-        using var json = JsonDocument.Parse(Row);
-        var fields = (JsonSchemas.Parse(json.RootElement).Fields ?? [])
+        var fields = (JsonSchemas.Parse(Row).Fields ?? [])
             .Select(it => it with { Schema = it.Schema with { Default = null } });
         return new ExtendedTable(Names, fields, Key, []);
     }

@@ -44,6 +44,10 @@ internal sealed record TableCasts(Dictionary<string, ColumnCast> Columns)
     public bool HasSameColumns(TableCasts other) => Columns.Count == other.Columns.Count
         && Columns.All(it => other.Columns.GetValueOrDefault(it.Key) == it.Value);
 
+    /// <summary>Whether a migration leaves stored rows with other values than the rules now give them.</summary>
+    public static bool AreOutdatedBy(CastRules rules, Migration migration) => rules.Texts.Count > 0
+        && !migration.IsDeparture && !Of(rules, migration.Before).Survive(migration, Of(rules, migration.After));
+
     /// <summary>Whether the stored rows are still right after a migration, which gives the table other casts.</summary>
     public bool Survive(Migration migration, TableCasts later) =>
         !migration.Added.Any(column => column.IsFilled && later.Columns.ContainsKey(column.Name))
@@ -82,18 +86,4 @@ internal sealed record TableCasts(Dictionary<string, ColumnCast> Columns)
 
 /// <param name="Schema">That of the rows after their casts.</param>
 /// <param name="Casts">For each field; null where it has none.</param>
-internal sealed record CastRow(Schema Schema, FieldCast?[] Casts)
-{
-    /// <summary>For a value that is only compared. One that does not fit becomes verbatim.</summary>
-    public Value Expected(int at, Value value, Loss allowed)
-    {
-        try
-        {
-            return Casts[at]?.Apply(value, allowed) ?? value;
-        }
-        catch (Exception e) when (e is FormatException or OverflowException)
-        {
-            return Value.OfVerbatim(Encoding.UTF8.GetBytes(value.ToString()));
-        }
-    }
-}
+internal sealed record CastRow(Schema Schema, FieldCast?[] Casts);

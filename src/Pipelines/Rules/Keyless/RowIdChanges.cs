@@ -1,4 +1,5 @@
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
@@ -11,22 +12,20 @@ namespace Millrace.Pipelines.Rules.Keyless;
 /// Turns the changes of a table without a key into inserts and deletes by <see cref="RowIds"/>. A change removes one
 /// row that has its old values. Inserts alone never read the target. Owned by one session.
 /// </summary>
-internal sealed class RowIdChanges(JournalTable table, StoreSession session, EffectLog effects)
+internal sealed class RowIdChanges(JournalTable table, IStoredRows stored, EffectLog effects)
 {
     private readonly RowIds _ids = new(table);
     private readonly List<Step> _steps = [];
 
     /// <summary>Takes an insert, an update or a delete.</summary>
-    public void Add(ChangeEntry entry, Change change)
+    public void Add(TypedChange change)
     {
-        var old = ChangeReader.MarkVerbatim(
-            Value.Of(change.Before), StoreEvents.HeaderOf(entry, ChangeReader.OldVerbatimHeader)).Struct;
+        var (old, row) = (change.Before, change.After);
         if (old is null && change.Operation is ChangeOperation.Update or ChangeOperation.Delete)
             throw TableRefusedException.CopyOf(table.FullName, CopyReasons.MissingValue);
-        var row = change.Operation == ChangeOperation.Delete ? null : change.Row;
         if (row is not null && old is not null)
             row = new Struct(row.Schema, row.Values.Select((it, i) => it.IsUnchanged ? old.Values[i] : it).ToArray());
-        _steps.Add(new Step(entry.Offset, old is null ? null : RowIds.HashOf(old), row));
+        _steps.Add(new Step(change.Offset, old is null ? null : RowIds.HashOf(old), row));
     }
 
     /// <summary>Adds the events of the changes so far. The target must have got the table's earlier events.</summary>
@@ -61,8 +60,8 @@ internal sealed class RowIdChanges(JournalTable table, StoreSession session, Eff
     {
         var wanted = _steps.Select(step => step.OldHash).OfType<string>().CountBy(hash => hash).ToDictionary();
         var found = wanted.Keys.ToDictionary(hash => hash, _ => new HashSet<string>());
-        var lookups = _ids.LookupsOf(wanted.Keys, [], session.TopicOf(table));
-        await foreach (var row in session.FindAsync(lookups, cancellation))
+        var lookups = _ids.LookupsOf(wanted.Keys, [], stored.TopicOf(table));
+        await foreach (var row in stored.FindAsync(lookups, cancellation))
         {
             var hash = row[RowIds.Hash].Text;
             if (found[hash].Count < wanted[hash])

@@ -4,7 +4,11 @@ using Millrace.Connect.Copying;
 using Millrace.Connect.Io;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Changes;
+using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Rules.Keyless;
@@ -13,22 +17,25 @@ namespace Millrace.Pipelines.Rules.Keyless;
 /// The key that a table without one gets in the target: a digest of a row's values, by which a later change finds the
 /// row, and an id that tells equal rows apart. Owned by one task.
 /// </summary>
-internal sealed class RowIds(JournalTable names)
+internal sealed class RowIds(JournalTable names) : ITableLayout
 {
     public const string Hash = "_row_hash", Id = "_row_id";
 
     private static readonly AddedColumn[] Added =
         [new(Hash, Schema.String, "text") { IsKey = true }, new(Id, Schema.String, "text") { IsKey = true }];
 
-    private readonly StoreEvents _events = new();
     private readonly ExtendedTable _keys = new(names, [], [], Added);
     private (Schema Row, ExtendedTable Table)? _last;
-    private long _copied;
 
     public static bool AreNeeded(DescribedTable table) => table is { Row: not null, Creation: not null, Key.Count: 0 };
 
     public static bool TakeNameIn(Schema? row) =>
         (row?.Fields ?? []).Any(it => it.Name.ToLowerInvariant() is Hash or Id);
+
+    /// <summary>Any change but a new column would change the stored digests.</summary>
+    public static CopyReason? CopyReasonAfter(Migration migration) =>
+        migration is { After: not null, IsDeparture: false } && migration.Changes.HasAny(~Alterations.Extensions)
+            ? CheapestStep.ReasonFor(migration.Changes & ~Alterations.Extensions) : null;
 
     /// <summary>Nulls and the order of columns do not count, so a new column changes no stored digest.</summary>
     public static string HashOf(Struct row)
@@ -43,11 +50,11 @@ internal sealed class RowIds(JournalTable names)
         return DigestStore.DigestOf(text.ToString()).ToString("x32", CultureInfo.InvariantCulture);
     }
 
-    public static DescribedTable Describe(DescribedTable source)
+    public DescribedTable Describe(DescribedTable source)
     {
         if (source is not { Row: { } row, Creation: { } creation, Key.Count: 0 })
             return source;
-        var table = new RowIds(source.Table.Names).TableOf(row);
+        var table = new RowIds(names).TableOf(row);
         return new(source.Table, table.Row, table.Key, creation with { After = table.Extend(creation.Table) });
     }
 
@@ -59,18 +66,22 @@ internal sealed class RowIds(JournalTable names)
     }
 
     public ChangeEntry InsertOf(Struct row, string hash, string id) =>
-        _events.UpsertOf(TableOf(row.Schema), [.. row.Values, Value.Of(hash), Value.Of(id)]);
+        TableOf(row.Schema).UpsertOf([.. row.Values, Value.Of(hash), Value.Of(id)]);
 
-    public ChangeEntry DeleteOf(string hash, string id) => _events.DeleteOf(_keys, [Value.Of(hash), Value.Of(id)]);
+    public ChangeEntry DeleteOf(string hash, string id) => _keys.TombstoneOf([Value.Of(hash), Value.Of(id)]);
 
     /// <summary>Numbers the rows of one read.</summary>
-    public ChangeEntry Copied(ChangeEntry entry) =>
-        _events.Read(entry).Row is { } row ? InsertOf(row, HashOf(row), $"{++_copied}") : entry;
+    public Func<TypedChange, ChangeEntry> NewLoader()
+    {
+        var (own, count) = (new RowIds(names), 0L);
+        return read => read.After is { } row ? own.InsertOf(row, HashOf(row), $"{++count}")
+            : throw new ArgumentException("A copy has read no row.", nameof(read));
+    }
 
     /// <summary>The records that find the rows with some digests, and return their ids and these fields.</summary>
     public IEnumerable<SinkRecord> LookupsOf(IEnumerable<string> hashes, IReadOnlyList<Field> fields, string topic)
     {
         var table = new ExtendedTable(names, [.. _keys.Fields, .. fields], [Hash], []);
-        return hashes.Select(hash => table.RecordOf([Value.Of(hash), .. new Value[fields.Count + 1]], topic));
+        return hashes.Select(hash => table.LookupOf([Value.Of(hash), .. new Value[fields.Count + 1]], topic));
     }
 }

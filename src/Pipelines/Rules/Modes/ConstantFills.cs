@@ -1,4 +1,4 @@
-using Millrace.Connect.Journal;
+using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
@@ -13,7 +13,7 @@ internal static class ConstantFills
     /// Returns a version for each migration that fills rows, with values only in the filled columns. Returns none if
     /// the source must be read.
     /// </summary>
-    public static List<RowVersion> Of(CopiedTable table, IReadOnlyList<ChangeEntry> migrations)
+    public static List<RowVersion> Of(CopiedTable table, IReadOnlyList<TypedChange> migrations)
     {
         if (table.NewColumns.Count == 0 || table.Source is not { Creation.MayMissChanges: false, Row: { } row })
             return [];

@@ -48,7 +48,8 @@ internal sealed class MirrorLosses
     }
 
     /// <summary>Call it after the copy's commit.</summary>
-    public void Report(CopyOrder order) => _log.Report(order with { KeepsExtraRows = _ => false }, _deleted);
+    public void Report(CopyOrder order) => _log.Report(
+        order with { Of = table => order.Of(table) with { KeepsExtraRows = false } }, _deleted);
 
     private string NameAt(int place) => _layout.Table.Fields[place].Name;
 

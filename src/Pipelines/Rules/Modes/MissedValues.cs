@@ -1,4 +1,4 @@
-using Millrace.Connect.Journal;
+using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
@@ -23,7 +23,7 @@ internal sealed record MissedValues(ChangeId Change, Value[] Constants)
 
     /// <param name="keepsValues">Whether the target gets a column's values as the journal has them.</param>
     public static IEnumerable<MissedValues> AllOf(
-        CopiedTable table, IReadOnlyList<ChangeEntry> migrations, Func<string, bool> keepsValues)
+        CopiedTable table, IReadOnlyList<TypedChange> migrations, Func<string, bool> keepsValues)
     {
         var reader = new VersionReader(table.Layout);
         var unused = table.NewColumns.ToHashSet();

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
@@ -103,7 +102,7 @@ internal sealed class ModeLayout
     }
 
     /// <summary>Names the table to an <see cref="IRowScanner"/>.</summary>
-    public SinkRecord Probe => Table.RecordOf(_blank, _topic);
+    public SinkRecord Probe => Table.LookupOf(_blank, _topic);
 
     public static IReadOnlyList<AddedColumn> ColumnsOf(string mode) =>
         mode == TableRule.History ? OfHistory : OfSoftDeletes;
@@ -177,7 +176,7 @@ internal sealed class ModeLayout
         Value[] row = [.. _blank];
         foreach (var place in _keyPlaces)
             row[place] = values[place];
-        return Table.RecordOf(row, _topic);
+        return Table.LookupOf(row, _topic);
     }
 
     /// <summary>Streams the keys of this source's rows that are not deleted.</summary>
@@ -227,9 +226,5 @@ internal sealed class ModeLayout
         return digits.Contains('.', StringComparison.Ordinal) ? digits.TrimEnd('0').TrimEnd('.') : digits;
     }
 
-    private static Field FieldOf(RetainedColumn column)
-    {
-        using var json = JsonDocument.Parse(column.FieldSchema);
-        return new Field(column.Name, JsonSchemas.Parse(json.RootElement));
-    }
+    private static Field FieldOf(RetainedColumn column) => new(column.Name, JsonSchemas.Parse(column.FieldSchema));
 }

@@ -23,7 +23,7 @@ internal sealed class ModeOrder(ModeTables tables, CopyOrder order, TargetContex
     private readonly Dictionary<string, CopiedTable> _copied = [];
 
     /// <exception cref="TableRefusedException">A table needs the user.</exception>
-    public async Task<ITableCopy> BeginAsync(CancellationToken cancellation)
+    public async Task<CopySteps> PlanAsync(CancellationToken cancellation)
     {
         await tables.PublishAsync(cancellation);
         foreach (var table in order.Tables)
@@ -43,7 +43,7 @@ internal sealed class ModeOrder(ModeTables tables, CopyOrder order, TargetContex
 
         var atMicros = MicrosPerMilli
             * (order.CurrentAtMs > 0 ? order.CurrentAtMs : DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-        var rewritten = Rewritten(new ModeView(order.View, tables, _copied, atMicros));
+        var mustBeEmpty = order.Foreign.Concat(order.NewNames).Where(MustBeEmpty).ToHashSet();
         var repairs = new List<VersionRepair>();
         foreach (var table in _copied.Values)
         {
@@ -52,9 +52,25 @@ internal sealed class ModeOrder(ModeTables tables, CopyOrder order, TargetContex
                 repairs.Add(new VersionRepair(tables, versions, table, order, atMicros, shared.LossesOf(table)));
         }
 
-        var copy = await tables.Target.BeginCopyAsync(rewritten, cancellation);
-        tables.Copying.UnionWith(_copied.Keys);
-        return _copied.Count == 0 ? copy : new ModeCopy(copy, tables, repairs, context);
+        return new CopySteps
+        {
+            LayoutOf = table => _copied.GetValueOrDefault(table.FullName) is { } copied
+                ? new FirstVersions(copied.Layout, copied.HasRows ? null : atMicros)
+                : tables.Find(table) is { } versions ? new FirstVersions(versions.Layout, AtMicros: null) : null,
+            Amend = given => Amended(given, mustBeEmpty),
+
+            // The repairs write through the pipeline's session.
+            IsExclusive = _copied.Count > 0,
+            Begun = _ => tables.Copying.UnionWith(_copied.Keys),
+            Staged = async token =>
+            {
+                foreach (var repair in repairs)
+                    await repair.RunAsync(token);
+            },
+            Switched = tables.Copying.Clear,
+            Finished = () => repairs.ForEach(repair => repair.Report(context)),
+            Ended = tables.Copying.Clear,
+        };
     }
 
     private async Task<CopiedTable> PlanAsync(string mode, DescribedTable table, CancellationToken cancellation)
@@ -112,25 +128,27 @@ internal sealed class ModeOrder(ModeTables tables, CopyOrder order, TargetContex
                 $"in the target's table, rename {string.Join(" and ", renames)}, which keeps all versions, and resume");
     }
 
-    private CopyOrder Rewritten(ModeView view) => order with
+    /// <param name="mustBeEmpty">The foreign tables of which the pipeline had no versions before this copy.</param>
+    private CopyOrder Amended(CopyOrder given, HashSet<string> mustBeEmpty) => given with
     {
-        View = view,
-        Tables = [.. order.Tables.Select(view.Describe)],
-        Limit = _copied.Count == 0 ? order.Limit : null,
-        Foreign = order.Foreign.Where(MustBeEmpty).ToHashSet(),
-        NewNames = order.NewNames.Where(MustBeEmpty).ToHashSet(),
-        Missed = [.. order.Missed.Where(it => IsMirror(it.Table.FullName) && IsMirror(it.Before?.FullName))],
-        Dropped = [.. order.Dropped.Where(table => IsMirror(table.FullName))],
-        IsAbsent = name => IsMirror(name) && order.IsAbsent(name),
-        Archives = order.Archives.Union(_copied.Keys.Where(HasRows)).ToHashSet(),
+        Limit = _copied.Count == 0 ? given.Limit : null,
+        Foreign = given.Foreign.Intersect(mustBeEmpty).ToHashSet(),
+        NewNames = given.NewNames.Intersect(mustBeEmpty).ToHashSet(),
+        Missed = [.. given.Missed.Where(it => IsMirror(it.Table.FullName) && IsMirror(it.Before?.FullName))],
+        Dropped = [.. given.Dropped.Where(table => IsMirror(table.FullName))],
+        IsAbsent = name => IsMirror(name) && given.IsAbsent(name),
+        Archives = given.Archives.Union(_copied.Keys.Where(HasRows)).ToHashSet(),
         Versioned = _copied.Keys.ToHashSet(),
-        KeepsExtraRows = name => !IsMirror(name) || order.KeepsExtraRows(name),
-        ReportsExtraRows = IsMirror,
-        MayHaveUsersRows = name => IsMirror(name) && order.MayHaveUsersRows(name),
-        DroppedPartitionOf = name => IsMirror(name) ? order.DroppedPartitionOf(name) : null,
-        BoundsOf = name => IsMirror(name) ? order.BoundsOf(name) : null,
-        AddedColumnsOf = name => IsMirror(name) ? order.AddedColumnsOf(name) : [],
-        ChangedColumnsOf = name => IsMirror(name) ? order.ChangedColumnsOf(name) : [],
+        Of = name => IsMirror(name) ? given.Of(name) : given.Of(name) with
+        {
+            KeepsExtraRows = true,
+            ReportsExtraRows = false,
+            MayHaveUsersRows = false,
+            DroppedPartition = null,
+            Bounds = null,
+            AddedColumns = [],
+            ChangedColumns = [],
+        },
     };
 
     private bool MustBeEmpty(string table) => !tables.AreShared && tables.ColumnsOf(table) is null;

@@ -1,28 +1,24 @@
-using System.Text.Json.Nodes;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 
 namespace Millrace.Pipelines.Rules.Modes;
 
-/// <summary>
-/// A session's tables with modes, and its way to read them back. Their columns are a member of the checkpoint's state,
-/// so they commit with the migration that changes them. Owned by one session.
-/// </summary>
+/// <summary>A session's tables with modes, and its way to read them back. Owned by one session.</summary>
 /// <param name="modeOf">By a table's full name; null for a mirror.</param>
-internal sealed class ModeTables(ITarget target, Func<string, string?> modeOf, TableRecords records, string pipeline)
-    : IAsyncDisposable
+internal sealed class ModeTables(
+    RuleSession session, ITarget target, Func<string, string?> modeOf, TableRecords records) : IAsyncDisposable
 {
-    private const string Member = "kept_columns";
     private const long MaxWrittenBytes = 32 << 20;
 
+    private readonly RuleTables<RetainedColumns> _columns = session.State.Add<RetainedColumns>("kept_columns");
     private readonly Dictionary<string, TableVersions> _open = [];
-    private Dictionary<string, RetainedColumns> _columns = [];
     private IRowScanner? _scanner;
-    private string? _state;
-    private bool _hasChanged;
+
+    public TypedChanges Changes => session.Changes;
 
     public ITarget Target => target;
 
@@ -35,9 +31,9 @@ internal sealed class ModeTables(ITarget target, Func<string, string?> modeOf, T
     public string? ModeOf(string table) => modeOf(table);
 
     /// <summary>Also true for a renamed table's former name, under which its versions stay.</summary>
-    public bool HasVersions(string table) => modeOf(table) is not null || _columns.ContainsKey(table);
+    public bool HasVersions(string table) => modeOf(table) is not null || _columns.All.ContainsKey(table);
 
-    public RetainedColumns? ColumnsOf(string table) => _columns.GetValueOrDefault(table);
+    public RetainedColumns? ColumnsOf(string table) => _columns.All.GetValueOrDefault(table);
 
     public ModeLayout LayoutOf(string mode, JournalTable table, RetainedColumns columns) =>
         new(mode, table, records.RoutedTopicOf(table), columns, records.SourceName);
@@ -51,7 +47,7 @@ internal sealed class ModeTables(ITarget target, Func<string, string?> modeOf, T
     {
         var name = table.FullName;
         if (!_open.ContainsKey(name) && modeOf(name) is { } mode && ColumnsOf(name) is { } columns)
-            _open[name] = new TableVersions(LayoutOf(mode, table, columns), pads: !target.Abilities.RollsBack, pipeline);
+            _open[name] = VersionsOf(LayoutOf(mode, table, columns));
         return _open.GetValueOrDefault(name);
     }
 
@@ -59,9 +55,8 @@ internal sealed class ModeTables(ITarget target, Func<string, string?> modeOf, T
     public async Task<TableVersions> SetAsync(ModeLayout layout, CancellationToken cancellation)
     {
         await PublishColumnsAsync(cancellation);
-        _hasChanged = true;
-        _columns[layout.Table.Names.FullName] = layout.Kept;
-        return _open[layout.Table.Names.FullName] = new TableVersions(layout, pads: !target.Abilities.RollsBack, pipeline);
+        _columns.Set(layout.Table.Names.FullName, layout.Kept);
+        return _open[layout.Table.Names.FullName] = VersionsOf(layout);
     }
 
     public async ValueTask<IRowScanner> ScannerAsync(CancellationToken cancellation) =>
@@ -87,29 +82,10 @@ internal sealed class ModeTables(ITarget target, Func<string, string?> modeOf, T
     public Task TrimAsync(CancellationToken cancellation) =>
         _open.Values.Sum(it => it.WrittenBytes) > MaxWrittenBytes ? PublishAsync(cancellation) : Task.CompletedTask;
 
-    /// <summary>Takes the columns out of a stored state, and returns the rest.</summary>
-    public string Load(string stored)
-    {
-        var state = StoredJson.Read<JsonObject>(stored);
-        if ((string?)state[Member] is { } packed)
-            _columns = StoredJson.ReadPacked<Dictionary<string, RetainedColumns>>(packed);
-        state.Remove(Member);
-        return _state = state.ToJsonString();
-    }
-
-    /// <summary>The state to store with a commit; null to keep the stored one.</summary>
-    public string? Save(string? given)
-    {
-        _state = given ?? _state;
-        if (_state is null || (given is null && !_hasChanged))
-            return null;
-        _hasChanged = false;
-        var state = StoredJson.Read<JsonObject>(_state);
-        state[Member] = StoredJson.WritePacked(_columns);
-        return state.ToJsonString();
-    }
-
     public ValueTask DisposeAsync() => CloseScannerAsync();
+
+    private TableVersions VersionsOf(ModeLayout layout) =>
+        new(layout, pads: !target.Abilities.RollsBack, session.Context.Config.Name);
 
     private ValueTask CloseScannerAsync() => Interlocked.Exchange(ref _scanner, null)?.DisposeAsync() ?? default;
 }

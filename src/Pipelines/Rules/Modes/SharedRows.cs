@@ -61,7 +61,7 @@ internal sealed class SharedRows(CopyOrder order, TargetContext context)
             {
                 Remedy = "remove the settings that skip deletes or limit snapshots, and run " + Remedy.Resume(Pipeline),
             };
-        if (order.DroppedPartitionOf(table) is { } partition && !AllowsDrops)
+        if (order.Of(table).DroppedPartition is { } partition && !AllowsDrops)
             throw new TableRefusedException(
                 table, $"the source has removed {partition} of {table}, which would delete its rows in the target")
             {

@@ -1,10 +1,10 @@
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Stored;
+using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
-using Millrace.Schemas.Json;
 
 namespace Millrace.Pipelines.Rules.Modes;
 
@@ -23,7 +23,7 @@ internal sealed class TableVersions(ModeLayout layout, bool pads, string pipelin
     private const int MaxLookups = 10_000;
 
     private readonly Dictionary<string, ChangeEntry> _written = [];
-    private readonly JsonOutput _buffer = new();
+    private readonly TypedChanges _changes = new();
 
     /// <summary>A changed key is a delete and a create, whose unchanged values are in the deleted row.</summary>
     private RowVersion? _lastDeleted;
@@ -54,7 +54,7 @@ internal sealed class TableVersions(ModeLayout layout, bool pads, string pipelin
         var isComplete = true;
         foreach (var (id, change) in ids.Zip(changes))
         {
-            var latest = _written.TryGetValue(id, out var entry) ? Reader.ReadWritten(entry) : VersionOf(stored[id]);
+            var latest = _written.TryGetValue(id, out var entry) ? VersionOf(entry) : VersionOf(stored[id]);
             var next = change.Version.After(latest);
             var origin = OriginOf(change.Operation, latest);
             if (next is not null && origin is not null)
@@ -107,12 +107,14 @@ internal sealed class TableVersions(ModeLayout layout, bool pads, string pipelin
     public void Add(RowVersion? latest, RowVersion? next, List<ChangeEntry> events)
     {
         if (layout.IsHistory && latest is not null && next is not null && next.FromMicros > latest.FromMicros)
-            events.Add(layout.Table.UpsertOf(layout.RowOf(latest, next.FromMicros), _buffer));
+            events.Add(layout.Table.UpsertOf(layout.RowOf(latest, next.FromMicros)));
         else if (layout.IsHistory && pads)
             events.Add(layout.Table.Skipped);
 
-        if (next is not null)
-            events.Add(layout.Table.UpsertOf(layout.RowOf(next), _buffer, deletes: layout.IsMirror && next.IsDeleted));
+        if (next is { IsDeleted: true } && layout.IsMirror)
+            events.Add(layout.Table.DeleteOf(layout.RowOf(next)));
+        else if (next is not null)
+            events.Add(layout.Table.UpsertOf(layout.RowOf(next)));
         else if (pads)
             events.Add(layout.Table.Skipped);
     }
@@ -132,6 +134,9 @@ internal sealed class TableVersions(ModeLayout layout, bool pads, string pipelin
 
         return true;
     }
+
+    private RowVersion? VersionOf(ChangeEntry written) =>
+        _changes.Read(written).After is { } row ? layout.VersionOf(row.Values.AsSpan()) : null;
 
     /// <summary>The version that has a change's unchanged values.</summary>
     private RowVersion? OriginOf(ChangeOperation operation, RowVersion? latest) => operation switch

@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
@@ -12,13 +13,10 @@ namespace Millrace.Pipelines.Rules.Modes;
 /// </param>
 internal sealed record VersionChange(ChangeOperation Operation, RowVersion Version);
 
-/// <summary>Reads one table's events into the columns of its layout. Owned by one task.</summary>
+/// <summary>Reads one table's changes into the columns of its layout. Owned by one task.</summary>
 internal sealed class VersionReader(ModeLayout layout)
 {
     private const int MaxSchemas = 100;
-
-    private readonly ChangeValues _values = new() { NeedsOnlyNames = true };
-    private readonly ChangeReader _reader = new(placeholder: "");
 
     /// <summary>The place in the layout of each field of a schema; -1 if it has none that fits.</summary>
     private readonly Dictionary<Schema, int[]> _places = new(ReferenceEqualityComparer.Instance);
@@ -27,37 +25,25 @@ internal sealed class VersionReader(ModeLayout layout)
     public IReadOnlyList<DisplacedColumn> Displaced { get; init; } = [];
 
     /// <summary>Returns null if the change has a field for which the layout has no column of its type.</summary>
-    public VersionChange? Read(ChangeEntry entry)
+    public VersionChange? Read(TypedChange change)
     {
-        var change = ChangeOf(entry);
-        var isDeleted = change.Operation is ChangeOperation.Delete or ChangeOperation.Truncate;
-        var row = change.Operation != ChangeOperation.Delete ? change.Row : ChangeReader.MarkVerbatim(
-            _values.KeyOf(entry).Value, HeaderOf(entry, ChangeReader.VerbatimHeader)).Struct;
-        if (Arrange(row) is not { } values || HeaderOf(entry, CopyOrder.Unfit) is not null)
+        var row = change.Operation == ChangeOperation.Delete ? change.Key : change.After;
+        if (change.IsUnfit || Arrange(row) is not { } values)
             return null;
         if (Array.Exists(values, value => value.IsUnchanged))
-            FillKey(values, entry);
-        var commitMicros = entry.Row is { } stored ? RowOrigin.CommitMicrosOf(stored.SplitOrigin().Place)
-            : change.Source?["ts_us"].AsInt64 ?? 0;
-
-        // A binlog without commit times has whole seconds, which cannot tell transactions apart.
-        var isCoarse = commitMicros % TimeSpan.MicrosecondsPerSecond == 0 && change.Source?["file"].IsNull == false;
-        return new VersionChange(change.Operation, new RowVersion(values, commitMicros)
+            FillKey(values, change.Key);
+        return new VersionChange(change.Operation, new RowVersion(values, change.CommitMicros)
         {
-            IsDeleted = isDeleted,
-            IsUncertain = change.Operation == ChangeOperation.Read || isCoarse,
-            Change = new ChangeId(commitMicros, entry.Offset),
+            IsDeleted = change.Operation is ChangeOperation.Delete or ChangeOperation.Truncate,
+            IsUncertain = change.Operation == ChangeOperation.Read || change.HasCoarseTime,
+            Change = new ChangeId(change.CommitMicros, change.Offset),
         });
     }
 
     /// <summary>Reads a row of a copy.</summary>
-    public RowVersion ReadCopied(ChangeEntry entry, long atMicros) => Arrange(ChangeOf(entry).Row) is { } values
+    public RowVersion ReadCopied(TypedChange read, long atMicros) => Arrange(read.After) is { } values
         ? new RowVersion(values, atMicros) { IsUncertain = true }
         : throw new IOException($"the columns of {layout.Table.Names.FullName} have changed during its copy");
-
-    /// <summary>Reads an event that was made for the target.</summary>
-    public RowVersion? ReadWritten(ChangeEntry entry) =>
-        ChangeOf(entry).Row is { } row ? layout.VersionOf(row.Values.AsSpan()) : null;
 
     /// <summary>Puts the values of a row or a key in the layout's order; null if they do not fit.</summary>
     public Value[]? Arrange(Struct? row)
@@ -79,18 +65,6 @@ internal sealed class VersionReader(ModeLayout layout)
         return values;
     }
 
-    private static byte[]? HeaderOf(ChangeEntry entry, string name)
-    {
-        var headers = entry.Row?.Headers ?? entry.Record.Headers;
-        for (var i = 0; i < headers.Count; i++)
-        {
-            if (headers[i].Key == name)
-                return headers[i].Value;
-        }
-
-        return null;
-    }
-
     private static bool Fits(Schema given, Schema column)
     {
         if (given.Items is { } items && column.Items is { } kept)
@@ -100,9 +74,9 @@ internal sealed class VersionReader(ModeLayout layout)
     }
 
     /// <summary>An update lacks an unchanged large key in its row, but not in its key.</summary>
-    private void FillKey(Value[] values, ChangeEntry entry)
+    private void FillKey(Value[] values, Struct? key)
     {
-        foreach (var (place, part) in (Arrange(_values.KeyOf(entry).Value.Struct) ?? []).Index())
+        foreach (var (place, part) in (Arrange(key) ?? []).Index())
         {
             if (values[place].IsUnchanged && !part.IsNull)
                 values[place] = part;
@@ -121,8 +95,4 @@ internal sealed class VersionReader(ModeLayout layout)
 
     private int PlaceOf(Field given) => layout.Table.Row.IndexOf(given.Name) is >= 0 and var place
         && place < layout.Width && Fits(given.Schema, layout.Table.Fields[place].Schema) ? place : -1;
-
-    private Change ChangeOf(ChangeEntry entry) => ChangeReader.Read(_reader.MarkUnchanged(
-        ChangeReader.MarkVerbatim(_values.ValueOf(entry).Value, HeaderOf(entry, ChangeReader.VerbatimHeader)),
-        HeaderOf(entry, ChangeReader.UnchangedHeader)));
 }

@@ -42,9 +42,10 @@ internal sealed class VersionRepair(ModeTables tables, TableVersions versions, C
         // The rows of an interrupted first copy are newer than some of those changes.
         if (!order.Incomplete.Contains(Name))
         {
-            var migrations = await order.MigrationsOf(Name, cancellation).ToListAsync(cancellation);
-            _missed = [.. MissedValues.AllOf(table, migrations, column => order.KeepsValues(Name, column))];
-            if (order.IsOnlyBehind(Name))
+            var migrations = await order.MigrationsOf(Name, cancellation).Select(tables.Changes.Read)
+                .ToListAsync(cancellation);
+            _missed = [.. MissedValues.AllOf(table, migrations, order.Of(Name).KeepsValuesOf)];
+            if (order.Of(Name).IsOnlyBehind)
                 fills = ConstantFills.Of(table, migrations);
             await CatchUpAsync(new Queue<RowVersion>(fills), cancellation);
         }
@@ -96,7 +97,7 @@ internal sealed class VersionRepair(ModeTables tables, TableVersions versions, C
     private async Task CatchUpAsync(Queue<RowVersion> fills, CancellationToken cancellation)
     {
         // The order tells the user's rows from deleted ones only if the journal has every change.
-        _hasGap = !order.MayHaveUsersRows(Name);
+        _hasGap = !order.Of(Name).MayHaveUsersRows;
         var reader = new VersionReader(Layout) { Displaced = table.Displaced };
         var waiting = new List<VersionChange>();
         await foreach (var entries in order.ChangesOf(Name, cancellation))
@@ -126,8 +127,8 @@ internal sealed class VersionRepair(ModeTables tables, TableVersions versions, C
         await FillBeforeAsync(long.MaxValue);
 
         // A version that the target cannot hold would also stop every resync, so a resync leaves a gap there.
-        VersionChange? ReadIfPossible(ChangeEntry entry) => reader.Read(entry) is { } change
-            && !(HasVerbatim(change) && order.HasConsent(Name) && tables.IsRefused(Layout.Table.Names, entry))
+        VersionChange? ReadIfPossible(ChangeEntry entry) => reader.Read(tables.Changes.Read(entry)) is { } change
+            && !(HasVerbatim(change) && order.Of(Name).HasConsent && tables.IsRefused(Layout.Table.Names, entry))
                 ? change : null;
 
         async Task FillBeforeAsync(long offset)
@@ -178,7 +179,7 @@ internal sealed class VersionRepair(ModeTables tables, TableVersions versions, C
 
         // A mirror's rows lose their values in the other columns that the source lacks.
         var places = (Layout.IsMirror ? Enumerable.Range(0, Layout.Width).Except(kept) : SourcePlaces).ToList();
-        var copied = rows.Select(row => versions.Reader.ReadCopied(row, _atMicros)).ToList();
+        var copied = rows.Select(row => versions.Reader.ReadCopied(tables.Changes.Read(row), _atMicros)).ToList();
         var events = new List<ChangeEntry>();
         foreach (var (row, stored) in copied.Zip(await ReadAsync(copied, cancellation)))
         {

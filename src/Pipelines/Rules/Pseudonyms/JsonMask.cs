@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Pipelines.Rules.Pseudonyms;
@@ -13,11 +14,22 @@ internal sealed class JsonMask(string paths)
 
     private readonly List<string[]> _paths = [.. paths.Split(' ').Select(path => path.Split('.')[1..])];
 
-    /// <exception cref="JsonException">The text is not JSON, or is nested too deeply.</exception>
-    public void Write(string document, JsonOutput output)
+    /// <param name="isFillerPossible">Whether a text that is no JSON stands for a value that was not sent.</param>
+    /// <exception cref="FormatException">The text is not JSON, or is nested too deeply.</exception>
+    public Value Apply(ReadOnlyMemory<byte> document, bool isFillerPossible = false)
     {
-        using var json = JsonDocument.Parse(document, Options);
-        Write(json.RootElement, _paths, depth: 0, output);
+        try
+        {
+            using var json = JsonDocument.Parse(document, Options);
+            var output = new JsonOutput();
+            Write(json.RootElement, _paths, depth: 0, output);
+            return Value.OfUtf8(output.Since(0));
+        }
+        catch (JsonException)
+        {
+            // The cause would quote the document.
+            return isFillerPossible ? Value.Of("{}") : throw new FormatException("The text is not JSON.");
+        }
     }
 
     /// <param name="open">The paths whose first steps lead to this value.</param>

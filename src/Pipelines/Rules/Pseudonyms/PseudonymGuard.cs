@@ -37,7 +37,7 @@ internal sealed class PseudonymGuard(PseudonymRules rules, string pipeline)
                 problems = problems.Concat(CopiesIn(table));
 
             // Such a table also gets the changes before the view, under the names of their time.
-            if (order.KeepsExtraRows(names.FullName) || order.MayHaveUsersRows(names.FullName))
+            if (order.Of(names.FullName).KeepsExtraRows || order.Of(names.FullName).MayHaveUsersRows)
                 problems = problems.Concat(versions.SelectMany(EscapesIn));
             if (Check(table, problems) is { } refusal)
                 throw refusal;

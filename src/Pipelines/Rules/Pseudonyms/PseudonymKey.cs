@@ -4,6 +4,7 @@ using System.Text;
 using Millrace.Base.Config;
 using Millrace.Connect;
 using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Data;
 
 namespace Millrace.Pipelines.Rules.Pseudonyms;
 
@@ -58,7 +59,15 @@ internal sealed class PseudonymKey(byte[] secret)
     }
 
     /// <summary>All 256 bits are kept, so that two values never get one pseudonym in practice.</summary>
-    public string PseudonymOf(string text) => Convert.ToHexStringLower(Hash(Encoding.UTF8.GetBytes(text)));
+    public Value PseudonymOf(Value text)
+    {
+        var digits = new byte[2 * HMACSHA256.HashSizeInBytes];
+        Convert.TryToHexStringLower(Hash(text.Utf8.Span), digits, out _);
+        return Value.OfUtf8(digits);
+    }
+
+    /// <inheritdoc cref="PseudonymOf(Value)"/>
+    public string PseudonymOf(string text) => PseudonymOf(Value.Of(text)).ToString();
 
     /// <summary>By how many days a person's dates go back. It is never 0.</summary>
     public int ShiftOf(string person)
@@ -67,5 +76,5 @@ internal sealed class PseudonymKey(byte[] secret)
         return 1 + (int)(BinaryPrimitives.ReadUInt32BigEndian(hash) % MaxShiftDays);
     }
 
-    private byte[] Hash(byte[] data) => HMACSHA256.HashData(secret, data);
+    private byte[] Hash(ReadOnlySpan<byte> data) => HMACSHA256.HashData(secret, data);
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Millrace.Connect.Config;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Schemas.Tables;
@@ -26,6 +27,10 @@ internal sealed class PseudonymRules(PipelineOptions options)
         (options as PipelineDefinition)?.DecidedColumns;
 
     public bool IsEmpty => _rules.Count + _allowed.Count == 0;
+
+    /// <summary>Items for <see cref="TargetState.Hidden"/>.</summary>
+    public IEnumerable<string> HidingOptions => Options.Pseudonym.Select(rule => $"--pseudonym {rule}")
+        .Concat(Options.AllowColumns.Select(name => $"--allow-columns {name}"));
 
     public bool NeedsKey => _rules.Exists(it => it.Rule.NeedsKey);
 

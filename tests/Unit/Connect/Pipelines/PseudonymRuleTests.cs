@@ -4,11 +4,10 @@ using Millrace.Client.Consuming;
 using Millrace.Connect;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Rules.Plans;
 using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
-using Millrace.Schemas.Journal;
-using Millrace.Schemas.Json;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Unit.Connect.Pipelines;
@@ -63,35 +62,16 @@ public sealed class PseudonymRuleTests
     [InlineData("$.*.b $.c", """{"x":{"b":1},"c":{},"b":2}""", """{"x":{"b":"***"},"c":"***","b":2}""")]
     public void APathMasksEachOfItsValues(string paths, string document, string expected)
     {
-        var output = new JsonOutput();
-        new JsonMask(paths).Write(document, output);
+        var masked = new JsonMask(paths).Apply(Encoding.UTF8.GetBytes(document));
 
-        Assert.Equal(expected, Encoding.UTF8.GetString(output.Written).Replace(" ", ""));
-    }
-
-    [Fact]
-    public void OnlyADateThatTheSourceHasNotSentIsAFiller()
-    {
-        var row = Schema.Struct("row", null, new Field("sent", Schema.Int32), new Field("unsent", Schema.Int32));
-        var value = new JsonOutput();
-        value.Raw((byte)'d');
-        var place = Cell.Begin(value);
-        Cell.Write(CellKind.TextAndLiteral, [], value);
-        Cell.Write(CellKind.Literal, "0"u8, value);
-        Cell.End(place, CellKind.Row, value);
-        var stored = new StoredRow(null!, default, default, value.ToArray(), [], null!) { Time = default };
-
-        Assert.False(new OldRow(Key: null, stored).IsFiller(row, "sent", isZero: true));
-        Assert.True(new OldRow(Key: null, stored).IsFiller(row, "unsent", isZero: false));
-        Assert.True(new OldRow(Key: null, Stored: null).IsFiller(row, "unsent", isZero: true));
-        Assert.False(new OldRow(Key: row, Stored: null).IsFiller(row, "sent", isZero: true));
+        Assert.Equal(expected, $"{masked}".Replace(" ", ""));
     }
 
     [Fact]
     public void AKeyWithoutColumnsPassesOnlyIfItIsBlank()
     {
         const string OfTruncate = """{"schema":null,"payload":null}""", OfMigration = OfTruncate + " ";
-        var events = new PseudonymEvents(RulesOf("*.mrn:hmac"), new PseudonymKey(new byte[32]));
+        var pseudonyms = new TablePseudonyms(RulesOf("*.mrn:hmac"), () => new(new byte[32]), Visits.FullName);
 
         Assert.Equal(OfTruncate, Apply(OfTruncate));
         Assert.Equal(OfMigration, Apply(OfMigration));
@@ -100,7 +80,8 @@ public sealed class PseudonymRuleTests
         string Apply(string key)
         {
             var record = new ReadRecord(0, 0, default, Encoding.UTF8.GetBytes(key), null, []);
-            return Encoding.UTF8.GetString(events.Apply(Visits.FullName, record).KeyBytes.Own.Span);
+            var entry = new ChangeEntry(new(Visits.FullName, Visits.Schema, Visits.Name, "topic"), "topic", record);
+            return Encoding.UTF8.GetString(new PlanRunner().Rewrite(entry, pseudonyms.Apply).Record.KeyBytes.Own.Span);
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 
@@ -13,33 +14,30 @@ internal enum Truth
 }
 
 /// <summary>
-/// Evaluates a filter on the rows of events. Owned by one task.
+/// Evaluates a filter on the rows of changes. Thread-safe.
 /// Invariant: a result is undecided, or the one that the source gives for <see cref="FilterDialect.SqlOf"/>.
 /// </summary>
 internal sealed class RowFilter(Condition root, IReadOnlyList<ColumnTest> tests)
 {
-    private readonly Dictionary<ColumnName, int> _indexes = new(ReferenceEqualityComparer.Instance);
-    private Schema? _schema;
-    private Func<ColumnTest, Struct, Truth>? _testStruct;
+    private readonly ConditionalWeakTable<Schema, Func<ColumnTest, Struct, Truth>> _tests = [];
 
     public Condition Root => root;
 
     /// <summary>In the order of the text.</summary>
-    public IEnumerable<ColumnName> Columns => tests.Select(test => test.Column);
+    public IEnumerable<ColumnName> Columns { get; } = [.. tests.Select(test => test.Column)];
 
-    public Truth Of(Struct row)
+    public Truth Of(Struct row) => Of(root, row, _tests.GetOrAdd(row.Schema, TestOf, Columns));
+
+    /// <summary>For a row in another form, which the caller tests.</summary>
+    public Truth Of<TRow>(TRow row, Func<ColumnTest, TRow, Truth> test) => Of(root, row, test);
+
+    private static Func<ColumnTest, Struct, Truth> TestOf(Schema schema, IEnumerable<ColumnName> columns)
     {
-        if (!ReferenceEquals(_schema, row.Schema))
-        {
-            _schema = row.Schema;
-            foreach (var column in Columns)
-                _indexes[column] = column.IndexIn(_schema);
-        }
-
-        return Of(root, row, _testStruct ??= OfTest);
+        var indexes = new Dictionary<ColumnName, int>(ReferenceEqualityComparer.Instance);
+        foreach (var column in columns)
+            indexes[column] = column.IndexIn(schema);
+        return (test, row) => OfTest(test, row, indexes[test.Column]);
     }
-
-    public Truth OfReadable(ReadableRow row) => Of(root, row, (test, readable) => readable.Of(test));
 
     private static Truth Of<TRow>(Condition condition, TRow row, Func<ColumnTest, TRow, Truth> test) => condition switch
     {
@@ -68,9 +66,9 @@ internal sealed class RowFilter(Condition root, IReadOnlyList<ColumnTest> tests)
         return result;
     }
 
-    private Truth OfTest(ColumnTest test, Struct row)
+    private static Truth OfTest(ColumnTest test, Struct row, int index)
     {
-        if (_indexes[test.Column] is not (>= 0 and var index) || row.Schema.Fields is not { } fields)
+        if (index < 0 || row.Schema.Fields is not { } fields)
             return Truth.Undecided;
         var value = row.Values[index];
         if (value.IsNull)

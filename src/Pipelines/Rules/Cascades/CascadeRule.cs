@@ -14,9 +14,9 @@ namespace Millrace.Pipelines.Rules.Cascades;
 /// 1. Only a copy describes foreign keys, so a migration that may concern one is left to a copy.
 /// 2. Linked tables are copied together, because a cascade finds a row only through that row's parent.
 /// </summary>
-internal sealed partial class CascadeTarget(ITarget target, StoreSession session)
-    : RewritingTarget<ChildTable>(target, session, "cascades")
+internal sealed partial class CascadeRule(RuleSession session, IStoredRows stored, ICopySource source) : ILookupRule
 {
+    private readonly RuleTables<ChildTable> _tables = session.State.Add<ChildTable>("cascades");
     private HashSet<string> _followed = [];
 
     /// <summary>The children that were copied without the option; null before the session has looked.</summary>
@@ -26,98 +26,102 @@ internal sealed partial class CascadeTarget(ITarget target, StoreSession session
     /// <summary>The tables that a copy has put in place, until a parent's change after its view arrives.</summary>
     private SwitchedTables? _switched;
 
-    private bool IsOn => Session.Definition.FollowCascades == true;
-
-    private CascadeChanges Changes => _changes ??=
-        new(Inner, Session, Effects, Tables.Where(it => _followed.Contains(it.Key)).ToDictionary());
-
-    public override CopyReason? CopyReasonAfter(Migration migration) =>
-        MayChangeLinks(migration) ? CopyReasons.ConcernsCascades : Inner.CopyReasonAfter(migration);
-
-    public override CopyReason? CopyReasonOf(string table) =>
-        _unlinked?.Contains(table) == true ? CopyReasons.UnfollowedCascades : Inner.CopyReasonOf(table);
-
-    public override async Task<IReadOnlyList<string>> LostAsync(
-        IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
+    /// <summary>The groups of tables that change each other.</summary>
+    public List<IReadOnlyList<string>> Groups
     {
-        var lost = await Inner.LostAsync(tables, cancellation);
+        get
+        {
+            var groups = new List<IReadOnlyList<string>>();
+            foreach (var (name, child) in Tables.Where(it => it.Value.Links.Count > 0))
+            {
+                var group = child.Links.Select(link => link.Parent.FullName).Append(name).ToHashSet();
+                groups.FindAll(group.Overlaps).ForEach(group.UnionWith);
+                groups.RemoveAll(group.Overlaps);
+                groups.Add([.. group]);
+            }
+            return groups;
+        }
+    }
+
+    private bool IsOn => session.Options.FollowCascades == true;
+
+    private IReadOnlyDictionary<string, ChildTable> Tables => _tables.All;
+
+    public CopyReason? CopyReasonAfter(Migration migration, IRuleOutput output) =>
+        MayChangeLinks(migration, output) ? CopyReasons.ConcernsCascades : output.CopyReasonAfter(migration);
+
+    /// <summary>Whether a table needs a copy, because it was copied without its foreign keys.</summary>
+    public bool IsUnlinked(string table) => _unlinked?.Contains(table) == true;
+
+    /// <summary>Takes the tables that the pipeline follows now, and returns the unlinked ones among them.</summary>
+    public async Task<IEnumerable<string>> FollowAsync(IEnumerable<JournalTable> tables, CancellationToken cancellation)
+    {
         if (!IsOn)
         {
-            Tables.Clear();
-            return lost;
+            _tables.Remove(Tables.Keys);
+            return [];
         }
         Follow(tables.Select(table => table.FullName));
-        _unlinked ??= (await Session.Source.DescribeAsync(cancellation)).Where(it => CascadeLink.AllOf(it).Any())
+        _unlinked ??= (await source.DescribeAsync(cancellation)).Where(it => CascadeLink.AllOf(it).Any())
             .Select(it => it.Table.Names.FullName).Except(Tables.Keys).ToHashSet();
-        return [.. lost.Union(_unlinked.Intersect(_followed))];
+        return _unlinked.Intersect(_followed);
     }
 
-    public override Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(
-        IReadOnlyList<JournalTable> tables, IReadOnlyList<TableRule> former, CancellationToken cancellation)
-    {
-        var groups = new List<IReadOnlyList<string>>();
-        foreach (var (name, child) in Tables.Where(it => it.Value.Links.Count > 0))
-        {
-            var group = child.Links.Select(link => link.Parent.FullName).Append(name).ToHashSet();
-            groups.FindAll(group.Overlaps).ForEach(group.UnionWith);
-            groups.RemoveAll(group.Overlaps);
-            groups.Add([.. group]);
-        }
-        return Task.FromResult<IReadOnlyList<IReadOnlyList<string>>>(groups);
-    }
-
-    public override async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
+    public async Task<CopySteps> PlanCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
         if (!IsOn)
-            return await Inner.BeginCopyAsync(order, cancellation);
+            return CopySteps.None;
         var copied = order.Tables.Select(it => it.Table.Names.FullName).ToHashSet();
         var selected = order.View.Tables.Select(it => it.Names.FullName).ToHashSet();
-        foreach (var name in copied.Concat(order.Dropped.Select(it => it.FullName)))
-            Tables.Remove(name);
+        _tables.Remove(copied.Concat(order.Dropped.Select(it => it.FullName)));
         foreach (var table in order.Tables.Where(it => CascadeLink.AllOf(it).Any()))
-            Tables[table.Table.Names.FullName] = ChildOf(table, selected);
+            _tables.Set(table.Table.Names.FullName, ChildOf(table, selected));
         _unlinked?.ExceptWith(copied);
         Follow(_followed.Union(_switched?.Copied ?? []).Except(copied));
-        await Effects.ForgetAsync(copied, cancellation);
+        await _tables.Effects.ForgetAsync(copied, cancellation);
         var parents = Tables.Values.SelectMany(child => child.Links).Select(link => link.Parent.FullName).ToHashSet();
         var switched = new SwitchedTables(copied, parents, await LastChangeAsync(order, parents, copied, cancellation));
-        return new WatchedCopy(await Inner.BeginCopyAsync(order, cancellation))
+        return new CopySteps
         {
+            // No other table may pass the view before the switch.
             IsExclusive = copied.Any(name => LinkedColumnsOf(name).Any()),
             Switched = () => _switched = switched,
         };
     }
 
-    protected override async Task<IReadOnlyList<ChangeEntry>> RewriteAsync(
-        IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    public async Task<IReadOnlyList<ChangeEntry>> ApplyAsync(
+        IReadOnlyList<ChangeEntry> changes, IRuleOutput output, CancellationToken cancellation)
     {
         if (!IsOn)
             return changes;
         foreach (var entry in changes)
         {
-            if (entry.Migration is { Before.FullName: var former } migration && MayChangeLinks(migration))
+            if (entry.Migration is { Before.FullName: var former } migration && MayChangeLinks(migration, output))
                 throw TableRefusedException.CopyOf(former, CopyReasons.ConcernsCascades);
             if (_switched is { } copy && entry.Migration is null && entry.Offset > copy.LastChange
                 && copy.Parents.Contains(entry.Table?.FullName ?? ""))
             {
-                await Inner.WriteAsync(await Changes.TakeAsync(cancellation), cancellation);
+                await output.WriteAsync(await Changes().TakeAsync(cancellation), cancellation);
                 Follow(_followed.Union(copy.Copied));
             }
             if (entry.Migration is not { IsDeparture: false } own || !Tables.ContainsKey(own.Table.FullName))
             {
-                await Changes.AddAsync(entry, cancellation);
+                await Changes().AddAsync(entry, cancellation);
                 continue;
             }
-            var earlier = await Changes.TakeAsync(cancellation);
-            await Inner.WriteAsync([.. earlier, entry], cancellation);
+            var earlier = await Changes().TakeAsync(cancellation);
+            await output.WriteAsync([.. earlier, entry], cancellation);
             var name = own.Table.FullName;
             if (own is { Before: not null, After: not null, RenamesTable: false })
-                Tables[name] = Tables[name] with { Row = $"{new StoreEvents().RowSchemaOf(entry)}" };
+                _tables.Set(name, Tables[name] with { Row = $"{session.Changes.RowSchemaOf(entry)}" });
             else
-                Tables.Remove(name);
+                _tables.Remove([name]);
             _changes = null;
         }
-        return await Changes.TakeAsync(cancellation);
+        return await Changes().TakeAsync(cancellation);
+
+        CascadeChanges Changes() => _changes ??=
+            new(output, stored, _tables.Effects, Tables.Where(it => _followed.Contains(it.Key)).ToDictionary());
     }
 
     /// <summary>
@@ -152,19 +156,19 @@ internal sealed partial class CascadeTarget(ITarget target, StoreSession session
         var links = new List<CascadeLink>();
         foreach (var link in CascadeLink.AllOf(table))
         {
-            if (link.ProblemIn(table, Session.Rules, selected) is not { } problem)
+            if (link.ProblemIn(table, session.Rules, selected) is not { } problem)
                 links.Add(link);
-            else if (Session.Definition.IgnoreCascades != true)
+            else if (session.Options.IgnoreCascades != true)
                 throw new TableRefusedException(table.Table.Names.FullName, problem)
                 {
                     Remedy = "change that and resume. If its actions never run, run "
-                        + Remedy.Alter(Session.Context.Config.Name, "--ignore-cascades"),
+                        + Remedy.Alter(session.Context.Config.Name, "--ignore-cascades"),
                 };
         }
         return new ChildTable(table.Table.Names, $"{table.Row}", table.Key, links);
     }
 
-    private bool MayChangeLinks(Migration migration)
+    private bool MayChangeLinks(Migration migration, IRuleOutput output)
     {
         if (!IsOn || migration is not { Before.FullName: var table, After: not null, IsDeparture: false })
             return false;
@@ -174,7 +178,7 @@ internal sealed partial class CascadeTarget(ITarget target, StoreSession session
         var changed = migration.Kept.Where(it => it.Old.Name != it.New.Name || it.Old.Type != it.New.Type)
             .Select(it => it.Old).Concat(migration.Dropped).Select(column => column.Name);
         return linked.Count > 0
-            && (migration.RenamesTable || Inner.CopyReasonAfter(migration) is not null || linked.Overlaps(changed));
+            && (migration.RenamesTable || output.CopyReasonAfter(migration) is not null || linked.Overlaps(changed));
     }
 
     private IEnumerable<string> LinkedColumnsOf(string table)

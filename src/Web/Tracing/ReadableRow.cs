@@ -1,7 +1,8 @@
 using System.Text.Json;
+using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Schemas.Types;
 
-namespace Millrace.Pipelines.Rules.Filters.Syntax;
+namespace Millrace.Web.Tracing;
 
 /// <summary>
 /// Tests a row in JSON without a schema, whose decimals and times are readable. Pure.
