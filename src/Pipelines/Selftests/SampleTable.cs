@@ -107,7 +107,7 @@ internal sealed class SampleTable(ISampleSource source, ConnectorConfig capture,
     {
         var block = source.NewSourceBlock(capture);
         var written = new SnapshotEvents(capture, Names, Schema, () => block, _ => { });
-        var publisher = new ChangePublisher(capture, capture.Name, block, written, written, _ => { });
+        var publisher = NewPublisher();
         var events = new List<ChangeEntry>();
         foreach (var change in changes)
         {
@@ -118,11 +118,14 @@ internal sealed class SampleTable(ISampleSource source, ConnectorConfig capture,
             };
             await publisher.PublishUncountedAsync(Schema, change, position, cancellation);
             if (written.IsFull) // A large event keeps its publisher's buffer.
-                publisher = new ChangePublisher(capture, capture.Name, block, written, written, _ => { });
+                publisher = NewPublisher();
             events.AddRange(written.Take().Where(entry => !entry.Record.ValueBytes.IsNull)
                 .Select(entry => entry with { Migration = change.Migration }));
         }
         return events;
+
+        ChangePublisher NewPublisher() =>
+            new(capture, capture.Name, block, written, written, _ => { }) { WritesRows = true };
     }
 
     private RowChange ChangeOf(Operation operation, Dictionary<int, string?>? after = null,

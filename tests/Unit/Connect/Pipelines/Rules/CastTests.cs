@@ -1,0 +1,57 @@
+using Millrace.Pipelines.Changes;
+using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Changes;
+using static Millrace.Unit.Connect.Pipelines.Rules.RuledTable;
+
+namespace Millrace.Unit.Connect.Pipelines.Rules;
+
+public sealed class CastTests
+{
+    private readonly RuledTable _prices =
+        new("prices", hasKey: true, "id integer!", "amount numeric(6,2)", "code text");
+
+    [Fact]
+    public async Task AFilterTestsTheSourcesTypeAndTheTargetGetsTheCast()
+    {
+        var plan = _prices.PlanOf(where: "amount > 9", casts: ["prices.amount to text", "prices.code to bigint"]);
+
+        var row = await _prices.WrittenAsync(plan, _prices.Source.Insert("1", "10.50", "42"));
+
+        Assert.Equal("""{"id":1,"amount":"10.50","code":42}""", ValueOf(row)?["after"]?.ToJsonString());
+        Assert.Equal(["int32", "string", "int64"], plan.Describe(_prices.Source.Described).Row?.Fields?.Select(it => it.Schema.Type));
+    }
+
+    [Fact]
+    public async Task AVerbatimTextBecomesAValue()
+    {
+        var row = await _prices.WrittenAsync(_prices.PlanOf(casts: ["prices.amount to text"]), _prices.Source.Insert("1", "NaN"));
+
+        Assert.Equal("NaN", $"{ValueOf(row)?["after"]?["amount"]}");
+        Assert.Null(HeaderOf(row, ChangeReader.VerbatimHeader));
+    }
+
+    [Fact]
+    public async Task AValueThatAnUpdateLacksIsNotCast()
+    {
+        _prices.Source.Insert("1", "1.00", "42");
+
+        var update = await _prices.WrittenAsync(
+            _prices.PlanOf(casts: ["prices.code to bigint"]), _prices.Source.Update("1", "amount", "2.00", omitted: "code"));
+
+        Assert.Null(ValueOf(update)?["after"]?["code"]);
+        Assert.Equal("""["code"]""", HeaderOf(update, ChangeReader.UnchangedHeader));
+    }
+
+    [Fact]
+    public async Task AValueThatDoesNotFitStopsTheStreamButNotAResync()
+    {
+        var plan = _prices.PlanOf(casts: ["prices.code to bigint"]);
+        var change = _prices.Source.Insert("1", null, "x");
+
+        var refusal = await Assert.ThrowsAsync<TableRefusedException>(() => _prices.ApplyAsync(plan, change));
+        var marked = await _prices.WrittenAsync(plan with { MarksUnfit = true }, change);
+
+        Assert.Contains("""{"id":1} of table public.prices: column code""", refusal.Message);
+        Assert.True(new TypedChanges().Read(marked).IsUnfit);
+    }
+}
