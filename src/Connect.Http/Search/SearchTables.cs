@@ -35,7 +35,8 @@ internal sealed class SearchTables(SearchSettings settings, SearchClient client,
         var index = replaced is null ? name : $"{name}{Infix}{order.Version}";
         var model = present is [] ? await FormerAsync(order, cancellation) : replaced;
         var uuid = await CreateAsync(index, model?.SuccessorFor(table) ?? [], table, cancellation);
-        await MapAsync(index, table, table.RetainedColumns is [] ? null : present.FirstOrDefault()?.Columns, cancellation);
+        var mapped = table.RetainedColumns is [] ? null : present.FirstOrDefault()?.Columns;
+        await MapAsync(index, table, mapped, cancellation);
 
         // Dead letters are written by one thread.
         var writers = Enumerable.Range(0, context.Config.ToleratesErrors ? 1 : IndexLoad.MaxRequests)

@@ -45,7 +45,8 @@ internal sealed class TargetPlanner(Database database, bool adopts)
             database, possible, new Tables(database, _ => { }).NameOf, cancellation);
         Checks.OfDefinitions(wanted);
         var twins = await CaseConflicts.ReadAsync(database, wanted.All.Select(table => table.Name), cancellation);
-        _plan.Findings.AddRange(wanted.All.SelectMany(it => CaseConflicts.Collisions(database, it).Concat(twins.Check(it))));
+        _plan.Findings.AddRange(
+            wanted.All.SelectMany(it => CaseConflicts.Collisions(database, it).Concat(twins.Check(it))));
         _plan.Findings.AddRange(
             await new Suspension(database, wanted.All.Select(table => table.Name)).CheckAsync(cancellation));
         foreach (var table in wanted.All.Where(table => table.Definition is null))

@@ -59,7 +59,7 @@ internal class Migrator(Database database, Action<Notice> log, Action<Finding>? 
         if (pipeline is not null)
             await pipeline.Kept.NoteRowsAsync(migration, cancellation);
         if (pipeline?.ObstacleOf(migration) is { } obstacle)
-            throw LeftToCopy(run, obstacle);
+            throw TableRefusedException.CopyFirst(migration.Table.FullName, obstacle);
         if (migration.Problem is { } problem)
             throw Stopped(run, problem, "make the change in the target yourself");
         if (pipeline is null && !migration.IsBackfilled && migration.Product != database.Dialect.Product
@@ -81,7 +81,7 @@ internal class Migrator(Database database, Action<Notice> log, Action<Finding>? 
         {
             // The source's statement, which MySQL repeats, would drop the data.
             if (!database.HasTransactionalDdl)
-                throw LeftToCopy(run, CopyReasons.KeptDrop);
+                throw TableRefusedException.CopyFirst(migration.Table.FullName, CopyReasons.KeptDrop);
             if (await TryKeepTableAsync(run, pipeline.Kept, cancellation))
                 return;
         }
@@ -127,13 +127,6 @@ internal class Migrator(Database database, Action<Notice> log, Action<Finding>? 
     /// <param name="problem">What the target has refused, or what only its catalog shows.</param>
     protected static TableRefusedException LeftToCopy(Run run, string problem) =>
         TableRefusedException.CopyFirst(run.Migration.Table.FullName, CopyReasons.LeftToCopy.Because(problem));
-
-    /// <summary>The status has the obstacle's own code, after the words that begin each of these reasons.</summary>
-    private static TableRefusedException LeftToCopy(Run run, CopyReason obstacle)
-    {
-        var reason = CopyReasons.LeftToCopy.Because(obstacle.Clause) with { Code = obstacle.Code };
-        return TableRefusedException.CopyFirst(run.Migration.Table.FullName, reason);
-    }
 
     /// <summary>Whether the step may only have come too early or too late among those of other tables.</summary>
     protected virtual bool IsOutOfOrder(MigrationStep step, DbException refusal) => false;
@@ -195,7 +188,10 @@ internal class Migrator(Database database, Action<Notice> log, Action<Finding>? 
         if (run.Record.ValueSchema?.Fields?.FirstOrDefault(it => it.Name == "after")?.Schema
             is not { Type: "struct", IsInferred: false } row)
             throw Stopped(run, "its event has no schema", "make the change in the target yourself");
-        var plan = new RowPlan(run.Migration, run.Name, existing, database, row) { RetainedColumns = run.RetainedColumns };
+        var plan = new RowPlan(run.Migration, run.Name, existing, database, row)
+        {
+            RetainedColumns = run.RetainedColumns,
+        };
         await InTransactionAsync(run, await StepsAsync(run, plan, existing, cancellation), cancellation);
     }
 

@@ -19,7 +19,8 @@ internal sealed class IcebergTables(RestCatalog catalog, TableSettings settings,
         var name = NameOf(table);
         var stored = await FindAsync(table, cancellation);
         CheckLayout(stored, order.Layout);
-        if (ColumnsOf(table) is not { } wanted || (stored is null && !settings.Creates) || table.RetainedColumns is not [])
+        if (ColumnsOf(table) is not { } wanted || (stored is null && !settings.Creates)
+            || table.RetainedColumns is not [])
             return new UpsertingLoad(name, stored, catalog, settings, context) { Source = table };
         stored ??= await CreateAsync(table, wanted, order, cancellation);
         var shape = wanted.Replacing(stored, order.IsFirst, UsersColumnsOf(stored, table));

@@ -1,4 +1,5 @@
 using Millrace.Connect;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Schemas.Tables;
 
@@ -77,12 +78,16 @@ internal sealed class LeakSurvey(SourceSurvey survey, PseudonymRules pseudonyms)
     private CommandOption OptionFor(SurveyedTable table, Leak leak)
     {
         var name = CommandOption.PatternOf($"{table.Listed}.{leak.Column.Name}");
-        if (pseudonyms.RuleOf(leak.Origin.FullName, leak.Secret) is not null
+        var rule = (pseudonyms.Options as PipelineDefinition)?.Rules.GetValueOrDefault(table.Names.FullName);
+        var isFiltered = rule?.Where is { } filter
+            && RuleOptions.Parse(table.Listed, filter).Columns.Any(it => it.MayBe(leak.Column.Name));
+        var keepsVersions = rule?.Mode is not null || pseudonyms.Options.SourceName is not null;
+        if (!isFiltered && !keepsVersions && pseudonyms.RuleOf(leak.Origin.FullName, leak.Secret) is not null
             && PseudonymLimits.MethodFor(leak.Table, leak.Column) is { } method)
             return new("--pseudonym", $"{name}:{method}");
         return table.Columns.First(it => it.Name == leak.Column.Name) switch
         {
-            { IsKey: true } => new("--exclude", CommandOption.PatternOf(table.Listed)),
+            var column when column.IsKey || isFiltered => new("--exclude", CommandOption.PatternOf(table.Listed)),
             { HoldsMask: true } => new("--mask", name),
             _ => new("--exclude-columns", name),
         };

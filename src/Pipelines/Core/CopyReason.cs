@@ -2,7 +2,7 @@ namespace Millrace.Pipelines.Core;
 
 /// <summary>Why a table is copied: an entry of <see cref="CopyReasons"/>, perhaps with a detail. Immutable.</summary>
 /// <param name="Code">Published and stored, so it never changes.</param>
-/// <param name="Clause">For people only. "It" is the table, or the migration that is left to a copy.</param>
+/// <param name="Clause">For people only. "It" is the table, unless the clause begins with a migration.</param>
 public sealed record CopyReason(string Code, string Clause)
 {
     /// <summary>What a user can do to avoid such a copy, in Markdown.</summary>

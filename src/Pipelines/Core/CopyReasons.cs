@@ -72,7 +72,7 @@ internal static class CopyReasons
         "Keep the columns of the key, with their order, names and types.");
     public static readonly CopyReason KeyLost = Define("key_lost", "it has lost its key",
         "Drop a key and add its successor in one statement.");
-    public static readonly CopyReason KeysReplaced = Define("keys_replaced", "it gives the rows other keys",
+    public static readonly CopyReason KeysReplaced = Define("keys_replaced", "its rows have got other keys",
         "Keep the values of the key's columns.");
     public static readonly CopyReason ReusedName = Define("column_name_reused", "a new column has a dropped one's name",
         "Give a new column a name that the table has never had.");
@@ -85,7 +85,7 @@ internal static class CopyReasons
     public static readonly CopyReason Incomplete = Define("definition_incomplete",
         "the target cannot derive its new definition",
         "Make one change in each statement, and let the capture read it before the next.");
-    public static readonly CopyReason ChangedDomain = Define("domain_changed", "it changes a domain",
+    public static readonly CopyReason ChangedDomain = Define("domain_changed", "one of its domains has changed",
         "Put a new check on the table, and not on the domain.");
     public static readonly CopyReason Inherited = Define("inherited_table",
         "a migration has changed a table that uses INHERITS",

@@ -126,7 +126,7 @@ internal static partial class CheapestStep
         if (!target.TakesParts || migration is not { Before: { } before, After: { } after })
             return null;
         if (!migration.ChangesKey && after.Key.Count > 0 && !before.KeyIds.SequenceEqual(after.KeyIds))
-            return CopyReasons.KeyChanged.Because("it reorders the key");
+            return CopyReasons.KeyChanged.Because("its columns have another order");
         var dropped = migration.DroppedDomainChecks.Select(it => it.Rule).ToList();
         var domains = (before.Uses ?? []).SelectMany(
             old => (after.Uses ?? []).Where(now => now.Id == old.Id || now.Name == old.Name), (old, now) => (old, now));
@@ -141,7 +141,7 @@ internal static partial class CheapestStep
     private static CopyReason? TranslationObstacleOf(Migration migration, RelationalFacts target)
     {
         if (target.AddsCascade)
-            return CopyReasons.Translated.Because("it adds a cascading foreign key");
+            return CopyReasons.Translated.Because("it gets a cascading foreign key");
         if (target.SharedName is { } shared)
             return CopyReasons.Translated.Because($"two columns get the name {shared}");
         if (migration.Kept.FirstOrDefault(it => it.Old.Cast != it.New.Cast).New is { } column)

@@ -1,8 +1,8 @@
 namespace Millrace.Pipelines.Targets;
 
 /// <summary>
-/// A target that <see cref="TargetAbilities.KeepsHistory"/> and takes row filters. It follows the journal up to each copy, so
-/// it must pass a change that only a copy can bring.
+/// A target that <see cref="TargetAbilities.KeepsHistory"/> and takes row filters. It follows the journal up to each
+/// copy, so it must pass a change that only a copy can bring.
 /// </summary>
 internal interface IFilteredHistory
 {

@@ -182,6 +182,39 @@ public sealed class HiddenValueTests(PipelineServers servers) : IClassFixture<Pi
         Assert.DoesNotContain("planted", await pipeline.Target.ContentsAsync(withDdl: false));
     }
 
+    /// <summary>A filter's column can have no mask, and a written history can get no pseudonym.</summary>
+    [Theory]
+    [InlineData("--mask people.card", "--where", "claims:holder <> ''", "claims.holder")]
+    [InlineData("--pseudonym claims.holder:hmac", "--mode", "people=history", "people.card")]
+    public async Task TheFixOfALeakFitsTheOtherRules(string hiding, string option, string value, string shown)
+    {
+        await using var pipeline = await PipelineAsync(Cards[..3]);
+        var defaults = option == "--mode" ? "0.7" : "0.6";
+        await pipeline.ReplicateAsync([.. hiding.Split(' '), option, value, "--compatibility", defaults]);
+
+        await FixAsync(pipeline, Leak, shown);
+
+        await pipeline.Source.RunAsync(Cards[3..]);
+        await pipeline.CommandAsync(0, "verify");
+        Assert.DoesNotContain("planted", await pipeline.Target.ContentsAsync(withDdl: false));
+    }
+
+    [Fact]
+    public async Task AColumnThatWasGeneratedFromAMaskedOneIsNotPublished()
+    {
+        await using var pipeline = await PipelineAsync(
+            [.. Patients, "ALTER TABLE patients ADD code text GENERATED ALWAYS AS (lower(mrn)) STORED"]);
+        await pipeline.ReplicateAsync("--mask", "patients.mrn");
+
+        await pipeline.Source.RunAsync(
+            "ALTER TABLE patients ALTER code DROP EXPRESSION; UPDATE patients SET ward = 'C'");
+
+        await pipeline.UntilFailedAsync("--mask public.patients.code");
+        await pipeline.CommandAsync(0, "alter", "--mask", "public.patients.code");
+        await pipeline.CommandAsync(0, "verify");
+        Assert.DoesNotContain("planted", await pipeline.Target.ContentsAsync(withDdl: false));
+    }
+
     [Fact]
     public async Task AKeyThatMillraceHasMadeIsKeptAndNeverReplaced()
     {
@@ -198,7 +231,7 @@ public sealed class HiddenValueTests(PipelineServers servers) : IClassFixture<Pi
         await pipeline.Source.RunAsync("INSERT INTO patients VALUES (3, 'planted 1', 'C')");
         await pipeline.CommandAsync(0, "verify");
         Assert.Equal(["2"], await pipeline.Target.LinesAsync("SELECT count(DISTINCT mrn) FROM patients"));
-        Assert.DoesNotMatch("[0-9a-f]{64}", await pipeline.SendAsync(HttpMethod.Get, $"connectors/{_name}/config"));
+        Assert.DoesNotMatch("[0-9a-fA-F]{64}", await pipeline.SendAsync(HttpMethod.Get, $"connectors/{_name}/config"));
 
         await pipeline.SendAsync(HttpMethod.Patch, $"connectors/{_name}/config",
             new Dictionary<string, string?> { ["pipeline.pseudonym.own.secret"] = null });

@@ -105,7 +105,8 @@ public sealed partial class WholeMigrationTests(PipelineServers servers, BinlogS
         await using var pipeline = await OfOwnerAsync(Schema);
         await pipeline.ReplicateAsync();
         await FollowAsync(pipeline, Derivable);
-        Assert.DoesNotContain("left to a copy", await pipeline.UntilStatusAsync("following"));
+        Assert.DoesNotMatch("left_to_copy|migration_unreadable|keys_replaced|key_changed|domain_changed",
+            await pipeline.UntilStatusAsync("following"));
         await FollowAsync(pipeline, [.. Copied, .. Shadows]);
         await MigrateAsync(pipeline, Swaps);
         await pipeline.UntilFailedAsync($"millrace pipeline alter {_name} --allow-drops");

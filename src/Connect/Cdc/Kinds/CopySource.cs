@@ -41,7 +41,8 @@ internal abstract class CopySource(SourceKind kind, ConnectorConfig config) : IC
     protected abstract Task<string?> CompareHistoryAsync(LogPosition position, CancellationToken cancellation);
 
     /// <param name="captured">Has the tables that signals have added.</param>
-    protected abstract Task<ISourceSnapshot> OpenAsync(int readers, CaptureOffset? captured, CancellationToken cancellation);
+    protected abstract Task<ISourceSnapshot> OpenAsync(
+        int readers, CaptureOffset? captured, CancellationToken cancellation);
 
     private async Task<T> ExplainedAsync<T>(Task<T> call)
     {

@@ -92,7 +92,8 @@ internal sealed class HiddenColumns(ConnectorConfig config, Func<TableDefinition
         var renamesHidden = migration.Kept
             .Any(it => it.Old.Name != it.New.Name && RuleOf(before, it.Old.Name) is not null);
         var isComparable = renamesHidden
-            ? migration.Product == "PostgreSQL" && JournalProperties.HasJournal(config.Given) && config.ReaderSelection is null
+            ? migration.Product == "PostgreSQL" && JournalProperties.HasJournal(config.Given)
+                && config.ReaderSelection is null
             : migration.RenamesTable || migration.KeepsMasks;
         var captureKeepsMasks = migration.KeepsMasks || !migration.Kept.Any(it => it.Old.IsMasked || it.New.IsMasked);
         return isComparable && captureKeepsMasks

@@ -66,8 +66,8 @@ internal sealed class CascadeChanges(
         foreach (var (child, link) in _links[table].Where(it => it.Link.ActsOnUpdate()))
         {
             if (changesKey || link.Parent.Columns.Any(column => MayDiffer(old, change.Row, column)))
-                throw TableRefusedException.CopyOf(
-                    child.Names.FullName, CopyReasons.Cascade.Because($"a key of {table} that it refers to has changed"));
+                throw TableRefusedException.CopyOf(child.Names.FullName,
+                    CopyReasons.Cascade.Because($"a key of {table} that it refers to has changed"));
         }
         return null;
     }

@@ -75,8 +75,8 @@ internal sealed class CascadeSearch(
         {
             var at = parent.Schema.IndexOf(column);
             if (at < 0 || FormOf(parent.Schema.Fields?[at].Schema) != FormOf(child.Fields[i].Schema))
-                throw TableRefusedException.CopyOf(
-                    child.Names.FullName, CopyReasons.Cascade.Because($"its parent's column {column} is hidden or differs"));
+                throw TableRefusedException.CopyOf(child.Names.FullName,
+                    CopyReasons.Cascade.Because($"its parent's column {column} is hidden or differs"));
             values[i] = parent.Values[at];
             if (values[i].IsNull)
                 return null;

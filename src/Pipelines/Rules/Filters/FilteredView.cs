@@ -5,7 +5,8 @@ namespace Millrace.Pipelines.Rules.Filters;
 
 /// <summary>A view whose reads return only the rows of the filters.</summary>
 /// <param name="filters">Conditions in the source's SQL, by the tables' full names.</param>
-internal sealed class FilteredView(ISourceSnapshot whole, IReadOnlyDictionary<string, string> filters) : DelegatingView(whole)
+internal sealed class FilteredView(ISourceSnapshot whole, IReadOnlyDictionary<string, string> filters)
+    : DelegatingView(whole)
 {
     public override IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
         ViewTable table, string? condition, CancellationToken cancellation) =>

@@ -14,7 +14,8 @@ internal sealed record DisplacedColumn(string Name, string InSource, string InTa
     public bool IsAmbiguous { get; init; }
 
     /// <param name="missed">The table's migrations that the target has not got, in their order.</param>
-    public static List<DisplacedColumn> AllOf(RetainedColumns kept, RetainedColumns later, IReadOnlyList<Migration> missed)
+    public static List<DisplacedColumn> AllOf(
+        RetainedColumns kept, RetainedColumns later, IReadOnlyList<Migration> missed)
     {
         var displaced = new List<DisplacedColumn>();
         foreach (var column in kept.Columns.Where(it => !kept.Key.Contains(it.Name) && later.Find(it.Name) is not null))
@@ -36,7 +37,8 @@ internal sealed record DisplacedColumn(string Name, string InSource, string InTa
 
     /// <summary>Stores the new names of the columns that the source has renamed, because a later migration may reuse
     /// the former ones.</summary>
-    public static RetainedColumns WithSuccessors(RetainedColumns kept, RetainedColumns later, IReadOnlyList<Migration> missed)
+    public static RetainedColumns WithSuccessors(
+        RetainedColumns kept, RetainedColumns later, IReadOnlyList<Migration> missed)
     {
         var columns = kept.Columns.Select(column => column.Origin is null && later.Find(column.Name) is null
             ? column with { Successor = SuccessorOf(column, missed) } : column);

@@ -17,9 +17,11 @@ internal static class ModeLimits
 
     /// <summary>A fill in place would give earlier versions a value that they never had.</summary>
     /// <param name="isShared">Whether other sources may still write a renamed column under its former name.</param>
-    public static CopyReason? CopyReasonAfter(Migration migration, bool isShared) =>
-        (migration.Changes & (isShared ? ~InPlace | Alterations.RenameColumn : ~InPlace)) is not Alterations.None and var rest
-            ? CheapestStep.ReasonFor(rest) : null;
+    public static CopyReason? CopyReasonAfter(Migration migration, bool isShared)
+    {
+        var unfollowed = migration.Changes & (isShared ? ~InPlace | Alterations.RenameColumn : ~InPlace);
+        return unfollowed == Alterations.None ? null : CheapestStep.ReasonFor(unfollowed);
+    }
 
     /// <param name="obstacle">Why the table cannot have the mode, as a clause.</param>
     public static bool TryGetColumns(string mode, DescribedTable table,

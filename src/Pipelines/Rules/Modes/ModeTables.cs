@@ -51,7 +51,8 @@ internal sealed class ModeTables(ITarget target, Func<string, string?> modeOf, T
     {
         var name = table.FullName;
         if (!_open.ContainsKey(name) && modeOf(name) is { } mode && ColumnsOf(name) is { } columns)
-            _open[name] = new TableVersions(LayoutOf(mode, table, columns), pads: !target.Abilities.RollsBack, pipeline);
+            _open[name] =
+                new TableVersions(LayoutOf(mode, table, columns), pads: !target.Abilities.RollsBack, pipeline);
         return _open.GetValueOrDefault(name);
     }
 
@@ -61,7 +62,8 @@ internal sealed class ModeTables(ITarget target, Func<string, string?> modeOf, T
         await PublishColumnsAsync(cancellation);
         _hasChanged = true;
         _columns[layout.Table.Names.FullName] = layout.Kept;
-        return _open[layout.Table.Names.FullName] = new TableVersions(layout, pads: !target.Abilities.RollsBack, pipeline);
+        return _open[layout.Table.Names.FullName] =
+            new TableVersions(layout, pads: !target.Abilities.RollsBack, pipeline);
     }
 
     public async ValueTask<IRowScanner> ScannerAsync(CancellationToken cancellation) =>

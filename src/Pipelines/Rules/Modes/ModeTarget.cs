@@ -122,7 +122,8 @@ internal sealed class ModeTarget(ITarget target, Func<string, string?> modeOf, I
     {
         var name = table.FullName;
         var versions = _tables.Find(table) ?? throw TableRefusedException.CopyFirst(name, CopyReasons.ModeChanged);
-        var changes = rows.Select(row => versions.Reader.Read(row) ?? throw TableRefusedException.CopyFirst(name, CopyReasons.ChangedRows))
+        var changes = rows.Select(row => versions.Reader.Read(row)
+                ?? throw TableRefusedException.CopyFirst(name, CopyReasons.ChangedRows))
             .Where(change => change.Operation != ChangeOperation.Control).ToList();
 
         // The number of a truncate's events depends on the target's rows, and only a copy numbers events afresh.
@@ -143,7 +144,8 @@ internal sealed class ModeTarget(ITarget target, Func<string, string?> modeOf, I
         }
 
         var reason = ModeLimits.CopyReasonAfter(migration, _tables.AreShared);
-        var copy = TableRefusedException.CopyFirst((migration.Before ?? definition).FullName, reason ?? CopyReasons.NotInPlace);
+        var copy = TableRefusedException.CopyFirst(
+            (migration.Before ?? definition).FullName, reason ?? CopyReasons.NotInPlace);
         if (reason is not null || modeOf(table.FullName) is not { } mode
             || _tables.Find(table)?.Layout is not { } before)
             throw copy;

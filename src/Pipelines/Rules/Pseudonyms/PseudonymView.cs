@@ -6,7 +6,8 @@ namespace Millrace.Pipelines.Rules.Pseudonyms;
 
 /// <summary>A view whose rows and definitions have passed the rules.</summary>
 /// <param name="clear">The full names of the tables that are known to need no rule. Only those have raw rows.</param>
-internal sealed class PseudonymView(ISourceSnapshot source, PseudonymRules rules, PseudonymKey key, HashSet<string> clear)
+internal sealed class PseudonymView(
+    ISourceSnapshot source, PseudonymRules rules, PseudonymKey key, HashSet<string> clear)
     : DelegatingView(source)
 {
     public override bool CanCopy(ViewTable table) => clear.Contains(table.Names.FullName) && base.CanCopy(table);

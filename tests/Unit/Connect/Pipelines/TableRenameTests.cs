@@ -29,6 +29,7 @@ public sealed class TableRenameTests
     public void AnArchiveKeepsTheTableOfTheFormerName()
     {
         Assert.Equal(Alterations.RenameTable, FollowedAlterations.OfStore(Alterations.RenameTable, new()));
-        Assert.Equal(Alterations.None, FollowedAlterations.OfStore(Alterations.RenameTable, new() { SkipsDeletes = true }));
+        Assert.Equal(
+            Alterations.None, FollowedAlterations.OfStore(Alterations.RenameTable, new() { SkipsDeletes = true }));
     }
 }
