@@ -9,7 +9,6 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Core;
-using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Types;

@@ -1,6 +1,5 @@
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
-using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Postgres.Config;

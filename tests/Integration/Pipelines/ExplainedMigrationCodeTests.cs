@@ -1,8 +1,6 @@
 using System.Text.Json.Nodes;
 using Millrace.Integration.Connect;
-using Millrace.Integration.Life.Databases;
 using Millrace.Integration.Life.Stores;
-using Millrace.Shared;
 
 namespace Millrace.Integration.Pipelines;
 

@@ -1,6 +1,5 @@
 using Millrace.Integration.Migrations;
 using Millrace.Integration.Sinks.Jdbc;
-using Millrace.Shared;
 
 namespace Millrace.Integration.Pipelines;
 

@@ -1,6 +1,5 @@
 using Millrace.Connect.Sinks.Stored;
 using Millrace.Pipelines.Core;
-using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;

@@ -3,7 +3,6 @@ using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
-using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 

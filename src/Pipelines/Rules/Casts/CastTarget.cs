@@ -4,7 +4,6 @@ using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Pipelines.Rules.Pseudonyms;
-using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 

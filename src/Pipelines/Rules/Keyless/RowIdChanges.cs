@@ -1,6 +1,5 @@
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
-using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;

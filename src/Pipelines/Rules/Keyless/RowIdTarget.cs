@@ -3,7 +3,6 @@ using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Products;
-using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Tables;

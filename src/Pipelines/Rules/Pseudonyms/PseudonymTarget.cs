@@ -1,7 +1,6 @@
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Products;
-using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 

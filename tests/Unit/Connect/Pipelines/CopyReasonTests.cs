@@ -3,7 +3,6 @@ using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
-using Millrace.Shared;
 
 namespace Millrace.Unit.Connect.Pipelines;
 

@@ -4,7 +4,6 @@ using Millrace.Connect;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Products;
 
 namespace Millrace.Unit.Connect.Pipelines;
 
