@@ -196,7 +196,8 @@ internal sealed class Follower(TargetCursor cursor)
             case ChangeEntry { Migration: { Before.FullName: var followed } rename }
                 when state.TakesChangesOf(followed) && state.Tables[rename.Table.FullName].IsDue:
                 // Its later rows would have no table, so the target stands still before this transaction.
-                throw TableRefusedException.CopyOf(followed, CopyReasons.NameAwaitsCopy);
+                throw TableRefusedException.CopyOf(
+                    followed, OrderedReasonOf(rename.Table.FullName) ?? CopyReasons.NameAwaitsCopy);
             case ChangeEntry { Migration: { } migration, Table: { } names }:
                 cursor.State = state.PassOver(migration, names);
                 break;
@@ -225,7 +226,7 @@ internal sealed class Follower(TargetCursor cursor)
             _migrated.Add(names.FullName);
             var changesRows = MigratedRows.Change(migration)
                 || (migration.RenamesTable && !_target.Abilities.ComparesRows);
-            if (_orders.Exists(it => it.Tables?.Contains(names.FullName) == true)
+            if (OrderedReasonOf(names.FullName) is not null
                 || (isWritten && changesRows && _target.CopyReasonAfter(migration) is not null))
                 _unfilled.Add(names.FullName);
         }
@@ -256,11 +257,15 @@ internal sealed class Follower(TargetCursor cursor)
     /// </summary>
     private void RepeatOrder(string name, TargetState before)
     {
-        if (_orders.Find(it => it.Tables?.Contains(name) == true) is { } order)
-            cursor.State = cursor.State.Order([name], CopyReasons.Of(order));
+        if (OrderedReasonOf(name) is { } ordered)
+            cursor.State = cursor.State.Order([name], ordered);
         else if (before.Tables.GetValueOrDefault(name) is { HasConsent: true, CopyReason: { } reason })
             cursor.State = cursor.State.Order([name], reason);
     }
+
+    /// <summary>Why the capture has ordered a table's copy in the open transaction; null if it has not.</summary>
+    private CopyReason? OrderedReasonOf(string name) =>
+        _orders.Find(it => it.Tables?.Contains(name) == true) is { } order ? CopyReasons.Of(order) : null;
 
     private List<ChangeEntry> TakeChanges()
     {

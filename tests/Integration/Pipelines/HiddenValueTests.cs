@@ -80,9 +80,10 @@ public sealed class HiddenValueTests(PipelineServers servers) : IClassFixture<Pi
 
         await pipeline.Source.RunAsync("ALTER TABLE notes ADD FOREIGN KEY (about) REFERENCES people (card)");
 
-        await Poll.Until(() => server.Errors.Contains("ALTER SOURCE cards SET (mask = 'public.notes.about')"),
-            () => server.Errors);
+        const string Fix = "ALTER SOURCE \"cards\" SET (mask = 'public.notes.about')";
+        await Poll.Until(() => server.Errors.Contains(Fix), () => server.Errors);
         Assert.DoesNotContain(Leak, await pipeline.SendAsync(HttpMethod.Get, $"pipelines/{_name}"));
+        await SqlAsync(Fix);
 
         async Task<string> SqlAsync(string sql, bool succeeds = true)
         {
