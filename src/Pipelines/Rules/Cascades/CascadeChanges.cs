@@ -1,7 +1,6 @@
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Core;
-using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
@@ -63,9 +62,15 @@ internal sealed class CascadeChanges(
             return _links[table].Any(it => it.Link.ActsOnDelete()) ? old : null;
         foreach (var (child, link) in _links[table].Where(it => it.Link.ActsOnUpdate()))
         {
+<<<<<<< HEAD
             if (changesKey || link.Parent.Columns.Any(column => MayDiffer(old, change.After, column)))
                 throw TableRefusedException.CopyOf(
                     child.Names.FullName, CopyReasons.Cascade.Because($"a key of {table} that it refers to has changed"));
+=======
+            if (changesKey || link.Parent.Columns.Any(column => MayDiffer(old, change.Row, column)))
+                throw TableRefusedException.CopyOf(child.Names.FullName,
+                    CopyReasons.Cascade.Because($"a key of {table} that it refers to has changed"));
+>>>>>>> guards
         }
         return null;
     }

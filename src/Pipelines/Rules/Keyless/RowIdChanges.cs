@@ -1,7 +1,6 @@
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Core;
-using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
