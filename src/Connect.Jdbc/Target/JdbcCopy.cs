@@ -150,7 +150,8 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
         var name = table.Table.Names.FullName;
         if (order.Of(name).Bounds is not { } bounds || !PartitionBounds.ArePortable(bounds, table.Key)
             || !Database.TakesPartitionBounds || order.Filters.ContainsKey(name)
-            || order.Of(name).KeepsExtraRows || await Database.DescribeAsync(NameOf(table), cancellation) is not { } copy)
+            || order.Of(name).KeepsExtraRows
+            || await Database.DescribeAsync(NameOf(table), cancellation) is not { } copy)
             return null;
         var isAlike = PairedTable.Of(table, copy, Database, target.Context) is { } paired
             && paired.Columns.Take(paired.Keys).All(key => key.Source == key.Target)

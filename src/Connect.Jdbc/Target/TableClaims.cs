@@ -76,7 +76,8 @@ internal sealed class TableClaims(Database database, TargetContext context)
     public async Task<CopyOrder> ClaimAsync(CopyOrder order, CancellationToken cancellation)
     {
         var tables = order.Tables.Select(table => table.Table.Names)
-            .Where(table => !order.Of(table.FullName).KeepsExtraRows || !_claimed.Contains(_others.KeyOf(table))).ToList();
+            .Where(table => !order.Of(table.FullName).KeepsExtraRows || !_claimed.Contains(_others.KeyOf(table)))
+            .ToList();
         await RequireFreeAsync(tables, cancellation);
         await StoreAsync([.. _claimed, .. tables.Select(_others.KeyOf)], cancellation);
         if (database.IsInTransaction)

@@ -45,7 +45,8 @@ internal sealed class DerivedRows : IRowEvents
         _definition = new RowDefinition(new ChannelName(table.Topic, table.Schema, table.Name),
             TableSchema.SchemaPrefix(key), TableSchema.SchemaPrefix(_envelope), NoTypesOf(key), NoTypesOf(row));
         byte[] control = [.. EnvelopeOf(ChangeOperation.Control, after: null).ToJson(), (byte)'}'];
-        Skipped = new ChangeEntry(table, table.Topic, Blank with { ValueBytes = new(control, _definition.ValuePrefix) });
+        Skipped =
+            new ChangeEntry(table, table.Topic, Blank with { ValueBytes = new(control, _definition.ValuePrefix) });
 
         static string[] NoTypesOf(Schema fields) => [.. (fields.Fields ?? []).Select(_ => "")];
     }
@@ -81,11 +82,12 @@ internal sealed class DerivedRows : IRowEvents
         var bytes = output.ToArray();
         var value = row is null ? default(ReadOnlyMemory<byte>) : bytes.AsMemory(keyLength..);
         var headers = ValueHeaders.Of(key, after);
-        return new ChangeEntry(_table, new StoredRow(_definition, bytes.AsMemory(..keyLength), NoOrigin, value, headers, this)
+        var stored = new StoredRow(_definition, bytes.AsMemory(..keyLength), NoOrigin, value, headers, this)
         {
             Time = Blank.Timestamp,
             IsDerived = true,
-        });
+        };
+        return new ChangeEntry(_table, stored);
     }
 
     /// <summary>The record by which a sink's reader finds a row.</summary>

@@ -136,7 +136,8 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         var journal = HiddenValues.Watch(JournalOf(source), source, pseudonyms);
         var selection = new TableSelection(source);
         var sink = (plugins.Of(config.Given) as SinkPlugin)?.Sink;
-        return new RunParts(journal, database, plan.IsEmpty ? Target : new RuleStage(Target, plan, context, sink, database))
+        var ruled = plan.IsEmpty ? Target : new RuleStage(Target, plan, context, sink, database);
+        return new RunParts(journal, database, ruled)
         {
             UnderPseudonyms = new PseudonymChange(pseudonyms, database, plan.Tables, context).OrderAsync,
             Cutover = mark,

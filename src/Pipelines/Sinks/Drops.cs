@@ -110,7 +110,8 @@ internal sealed class Drops(
         if (Kept.Of(name) is not null)
             await Kept.SetAsync(name, kept, cancellation);
         return rows == 0 ? Retention.None
-            : new(kept.HasRows || hasOldKeys || order.Of(name).KeepsExtraRows, [.. kept.Columns, .. usersColumns ?? []]);
+            : new(kept.HasRows || hasOldKeys || order.Of(name).KeepsExtraRows,
+                [.. kept.Columns, .. usersColumns ?? []]);
     }
 
     /// <summary>Before the drop of a renamed table: leaves it to the user if it has more than its successor.</summary>

@@ -35,7 +35,8 @@ internal sealed class SharedPlaces(TargetContext context)
         + "keys replace each other", Separate)
     {
         Severity = Severity.Hint,
-        IsWrong = order.Of(table).MayHaveLostRows && !order.Incomplete.Contains(table) && !order.Of(table).KeepsExtraRows,
+        IsWrong = order.Of(table) is { MayHaveLostRows: true, KeepsExtraRows: false }
+            && !order.Incomplete.Contains(table),
         Table = table,
     };
 

@@ -25,7 +25,8 @@ internal sealed class PlannedRows(VerificationPass pass)
     public ISinkReader Around(ISinkReader stored, IReadOnlyCollection<DescribedTable> tables)
     {
         var reader = CurrentRows.Of(stored, tables, pass.Plan.Tables.ModeOf, Records);
-        return pass.Plan.ReshapesRows ? new StoreRows(reader, stored as IRowFinder, pass.Plan, Records, tables) : reader;
+        return pass.Plan.ReshapesRows
+            ? new StoreRows(reader, stored as IRowFinder, pass.Plan, Records, tables) : reader;
     }
 
     /// <summary>Has the next scans give the rows that the target must have.</summary>

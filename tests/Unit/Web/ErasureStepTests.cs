@@ -37,7 +37,8 @@ public sealed class ErasureStepTests
     {
         const string OfOpenSsl = "6826ef283b750a8985a15d4d7772ca8b9654ea1c2e7fb3568d4e7822b9cce529";
         var definition = new PipelineDefinition(new("from"), new("to")) { Pseudonym = ["t.mrn: hmac", "t.born: year"] };
-        var plans = new TablePlans(new Dictionary<string, string> { [PipelineDefinition.Property] = definition.Encode() })
+        var plans = new TablePlans(
+            new Dictionary<string, string> { [PipelineDefinition.Property] = definition.Encode() })
         {
             Key = new PseudonymKey("secret"u8.ToArray()),
         };

@@ -64,8 +64,8 @@ internal sealed class CascadeChanges(
         {
 <<<<<<< HEAD
             if (changesKey || link.Parent.Columns.Any(column => MayDiffer(old, change.After, column)))
-                throw TableRefusedException.CopyOf(
-                    child.Names.FullName, CopyReasons.Cascade.Because($"a key of {table} that it refers to has changed"));
+                throw TableRefusedException.CopyOf(child.Names.FullName,
+                    CopyReasons.Cascade.Because($"a key of {table} that it refers to has changed"));
 =======
             if (changesKey || link.Parent.Columns.Any(column => MayDiffer(old, change.Row, column)))
                 throw TableRefusedException.CopyOf(child.Names.FullName,

@@ -60,7 +60,8 @@ internal sealed class TableFilter(RowFilter filter)
             (Truth.Undecided, _) or (_, Truth.Undecided) => new(RuleOutcome.Copy, change),
             (Truth.True, Truth.True) => new(RuleOutcome.Write, change),
             (Truth.True, _) => new(RuleOutcome.Write, change with { Operation = ChangeOperation.Delete, After = null }),
-            (_, Truth.True) => new(RuleOutcome.Write, change with { Operation = ChangeOperation.Create, Before = null }),
+            (_, Truth.True) =>
+                new(RuleOutcome.Write, change with { Operation = ChangeOperation.Create, Before = null }),
             _ => new(RuleOutcome.Skip, change),
         };
 }

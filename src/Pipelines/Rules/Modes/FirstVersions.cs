@@ -20,6 +20,7 @@ internal sealed record FirstVersions(ModeLayout Layout, long? AtMicros) : ITable
     public Func<TypedChange, ChangeEntry>? NewLoader()
     {
         var reader = new VersionReader(Layout);
-        return AtMicros is { } start ? read => Layout.Table.UpsertOf(Layout.RowOf(reader.ReadCopied(read, start))) : null;
+        return AtMicros is { } start
+            ? read => Layout.Table.UpsertOf(Layout.RowOf(reader.ReadCopied(read, start))) : null;
     }
 }

@@ -70,7 +70,8 @@ internal sealed class ModeRule(ModeTables tables, TargetContext context) : ILook
         var versions = tables.Find(table) ?? throw TableRefusedException.CopyFirst(name, CopyReasons.ModeChanged);
         var changes = new List<VersionChange>();
         foreach (var row in rows.Where(it => it.Operation != ChangeOperation.Control))
-            changes.Add(versions.Reader.Read(row) ?? throw TableRefusedException.CopyFirst(name, CopyReasons.ChangedRows));
+            changes.Add(versions.Reader.Read(row)
+                ?? throw TableRefusedException.CopyFirst(name, CopyReasons.ChangedRows));
 
         // The number of a truncate's events depends on the target's rows, and only a copy numbers events afresh.
         if (changes.Exists(change => change.Operation == ChangeOperation.Truncate))
@@ -96,7 +97,8 @@ internal sealed class ModeRule(ModeTables tables, TargetContext context) : ILook
         }
 
         var reason = ModeLimits.CopyReasonAfter(migration, tables.AreShared);
-        var copy = TableRefusedException.CopyFirst((migration.Before ?? definition).FullName, reason ?? CopyReasons.NotInPlace);
+        var copy = TableRefusedException.CopyFirst(
+            (migration.Before ?? definition).FullName, reason ?? CopyReasons.NotInPlace);
         if (reason is not null || tables.ModeOf(table.FullName) is not { } mode
             || tables.Find(table)?.Layout is not { } before)
             throw copy;

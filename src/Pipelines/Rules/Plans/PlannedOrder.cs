@@ -40,7 +40,8 @@ internal sealed class PlannedOrder
         var copied = shown.Tables.ToDictionary(table => table.Table.Names.FullName, plan.Of);
         var stored = casts?.All.ToDictionary() ?? [];
         return new PlannedOrder(order, changes, table =>
-            copied.GetValueOrDefault(table.FullName) ?? plan.Of(table.FullName, stored.GetValueOrDefault(table.FullName)));
+            copied.GetValueOrDefault(table.FullName)
+            ?? plan.Of(table.FullName, stored.GetValueOrDefault(table.FullName)));
     }
 
     /// <summary>The order in which all tables, rows and changes have passed the plans.</summary>

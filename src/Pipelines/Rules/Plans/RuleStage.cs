@@ -191,7 +191,8 @@ internal sealed class RuleStage : ITarget
     }
 
     private async Task ApplyAsync(
-        IReadOnlyList<ChangeEntry> changes, Func<IReadOnlyList<ChangeEntry>, Task> write, CancellationToken cancellation)
+        IReadOnlyList<ChangeEntry> changes, Func<IReadOnlyList<ChangeEntry>, Task> write,
+        CancellationToken cancellation)
     {
         var planned = _changes.Apply(changes);
         try

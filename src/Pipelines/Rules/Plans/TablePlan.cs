@@ -46,7 +46,8 @@ internal sealed record TablePlan
     /// <summary>Whether the target gets the source's own values, which allows raw rows and watermarks.</summary>
     public bool KeepsSourceValues => !MayHideValues && Casts is null && Layout is null;
 
-    /// <summary>Whether a query can have equal results in both databases. A relational target casts by itself.</summary>
+    /// <summary>Whether a query can have equal results in both databases. A relational target casts by itself.
+    /// </summary>
     public bool AllowsChecksums => !MayHideValues && Mode is null;
 
     /// <summary>Whether a change whose rows have a schema must be read; null is the schema of a tombstone.</summary>

@@ -131,7 +131,8 @@ internal sealed class TablePseudonyms(PseudonymRules rules, Func<PseudonymKey> k
         try
         {
             if (value.Verbatim is { } text)
-                return column.Type.IsTemporal && text is "infinity" or "-infinity" ? value : throw new FormatException();
+                return column.Type.IsTemporal && text is "infinity" or "-infinity"
+                    ? value : throw new FormatException();
             return rule.Method switch
             {
                 PseudonymRule.Hmac =>

@@ -43,7 +43,8 @@ public sealed class CascadeTests
         _orders.Source.Insert("1");
         var entries = await _orders.EntriesOfAsync(_orders.Source.Update("1", "id", "2"));
 
-        var refusal = await Assert.ThrowsAsync<TableRefusedException>(() => WriteAsync(target, "ON UPDATE CASCADE", entries));
+        var refusal = await Assert.ThrowsAsync<TableRefusedException>(
+            () => WriteAsync(target, "ON UPDATE CASCADE", entries));
 
         Assert.Equal(("public.lines", true), (refusal.Table, refusal.IsExpected));
     }

@@ -18,13 +18,15 @@ public sealed class CastTests
         var row = await _prices.WrittenAsync(plan, _prices.Source.Insert("1", "10.50", "42"));
 
         Assert.Equal("""{"id":1,"amount":"10.50","code":42}""", ValueOf(row)?["after"]?.ToJsonString());
-        Assert.Equal(["int32", "string", "int64"], plan.Describe(_prices.Source.Described).Row?.Fields?.Select(it => it.Schema.Type));
+        Assert.Equal(["int32", "string", "int64"],
+            plan.Describe(_prices.Source.Described).Row?.Fields?.Select(it => it.Schema.Type));
     }
 
     [Fact]
     public async Task AVerbatimTextBecomesAValue()
     {
-        var row = await _prices.WrittenAsync(_prices.PlanOf(casts: ["prices.amount to text"]), _prices.Source.Insert("1", "NaN"));
+        var row = await _prices.WrittenAsync(
+            _prices.PlanOf(casts: ["prices.amount to text"]), _prices.Source.Insert("1", "NaN"));
 
         Assert.Equal("NaN", $"{ValueOf(row)?["after"]?["amount"]}");
         Assert.Null(HeaderOf(row, ChangeReader.VerbatimHeader));
@@ -36,7 +38,8 @@ public sealed class CastTests
         _prices.Source.Insert("1", "1.00", "42");
 
         var update = await _prices.WrittenAsync(
-            _prices.PlanOf(casts: ["prices.code to bigint"]), _prices.Source.Update("1", "amount", "2.00", omitted: "code"));
+            _prices.PlanOf(casts: ["prices.code to bigint"]),
+            _prices.Source.Update("1", "amount", "2.00", omitted: "code"));
 
         Assert.Null(ValueOf(update)?["after"]?["code"]);
         Assert.Equal("""["code"]""", HeaderOf(update, ChangeReader.UnchangedHeader));

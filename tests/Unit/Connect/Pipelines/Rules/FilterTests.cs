@@ -35,8 +35,10 @@ public sealed class FilterTests
             var written = (await table.ApplyAsync(plan, change)).Select(it => it.Entry).OfType<ChangeEntry>().ToList();
             await target.WriteAsync(written, TestContext.Current.CancellationToken);
 
-            Assert.DoesNotContain(written, it => it.Record.Headers.Any(header => header.Key.EndsWith("key", StringComparison.Ordinal)));
-            Assert.Equal(source.Where(it => it.Value > 5).Select(it => $"{it.Key} {it.Value}").Order(), target.Lines("id", "n"));
+            Assert.DoesNotContain(written,
+                it => it.Record.Headers.Any(header => header.Key.EndsWith("key", StringComparison.Ordinal)));
+            Assert.Equal(source.Where(it => it.Value > 5).Select(it => $"{it.Key} {it.Value}").Order(),
+                target.Lines("id", "n"));
         }
     }
 
@@ -50,7 +52,8 @@ public sealed class FilterTests
         var table = new RuledTable("t", hasKey: false, "id integer", "n integer");
         table.Source.Insert("1", before);
 
-        var (_, entry) = Assert.Single(await table.ApplyAsync(table.PlanOf(where: "n > 5"), table.Source.Update("1", "n", after)));
+        var (_, entry) = Assert.Single(
+            await table.ApplyAsync(table.PlanOf(where: "n > 5"), table.Source.Update("1", "n", after)));
 
         Assert.Equal(operation, entry is null ? null : $"{ValueOf(entry)?["op"]}");
     }
@@ -65,7 +68,8 @@ public sealed class FilterTests
         var table = new RuledTable("t", hasKey: true, "id integer!", "n integer", "body text");
         table.Source.Insert("1", "1", "a");
 
-        var results = await table.ApplyAsync(table.PlanOf(where: where), table.Source.Update("1", "n", "7", omitted: "body"));
+        var results = await table.ApplyAsync(
+            table.PlanOf(where: where), table.Source.Update("1", "n", "7", omitted: "body"));
 
         Assert.Equal(expected, $"{Assert.Single(results).Outcome}");
     }

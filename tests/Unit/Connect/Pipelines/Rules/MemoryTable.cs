@@ -37,7 +37,8 @@ internal sealed class MemoryTable(string topic) : IRuleOutput, IStoredRows, IRow
                 Rows.Remove(key);
                 continue;
             }
-            foreach (var name in JsonNode.Parse(RuledTable.HeaderOf(change, ChangeReader.UnchangedHeader) ?? "[]")!.AsArray())
+            var unchanged = RuledTable.HeaderOf(change, ChangeReader.UnchangedHeader) ?? "[]";
+            foreach (var name in JsonNode.Parse(unchanged)!.AsArray())
                 after[$"{name}"] = Rows[key][$"{name}"]?.DeepClone();
             Rows[key] = after;
         }

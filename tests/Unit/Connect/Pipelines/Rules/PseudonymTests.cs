@@ -40,7 +40,8 @@ public sealed class PseudonymTests
         var row = await _people.WrittenAsync(plan, _people.Source.Insert("Ann", "1990-05-17", """{"phone": 1}""", "3"));
 
         const int DaysUntil1990 = 7305;
-        Assert.Equal($$"""{"name":"Ann","born":{{DaysUntil1990}},"notes":"{\u0022phone\u0022: \u0022***\u0022}","visits":3}""",
+        Assert.Equal(
+            $$"""{"name":"Ann","born":{{DaysUntil1990}},"notes":"{\u0022phone\u0022: \u0022***\u0022}","visits":3}""",
             ValueOf(row)?["after"]?.ToJsonString());
         Assert.Equal([false, true, true, false], row.Row!.Definition.RowTypes.Select(type => type.Length == 0));
         Assert.DoesNotContain("1990-05-17", Encoding.UTF8.GetString(row.Row.Value.Span));
@@ -87,7 +88,8 @@ public sealed class PseudonymTests
     [Fact]
     public async Task ARefusalQuotesNoHiddenValue()
     {
-        var plan = _people.PlanOf(["people.name:hmac", "people.notes:mask $.phone"], casts: ["people.visits to boolean"]);
+        var plan = _people.PlanOf(
+            ["people.name:hmac", "people.notes:mask $.phone"], casts: ["people.visits to boolean"]);
 
         var ofMask = await RefusalAsync(_people.Source.Insert("Ann", "1990-05-17", "{Ann"));
         var ofCast = await RefusalAsync(_people.Source.Insert("Ann", "1990-05-17", null, "7"));

@@ -12,7 +12,8 @@ public sealed class RuleStageTests
     [InlineData(typeof(RuleStage), typeof(ITarget))]
     [InlineData(typeof(PlannedCopy), typeof(ITableCopy))]
     public void NoDefaultTakesThePlaceOfTheTargetsOwnMember(Type wrapper, Type contract) =>
-        Assert.Empty(wrapper.GetInterfaceMap(contract).TargetMethods.Where(it => it.DeclaringType != wrapper).Select(it => it.Name));
+        Assert.Empty(wrapper.GetInterfaceMap(contract).TargetMethods
+            .Where(it => it.DeclaringType != wrapper).Select(it => it.Name));
 
     [Fact]
     public async Task ARulesTablesCommitBesideThePipelinesState()

@@ -62,7 +62,8 @@ internal sealed class RuledTable
             [PipelineSettings.PseudonymKeyProperty] = Secret,
         };
         var target = Plugins.All.TargetOf("clickhouse://target.invalid/none").Limits;
-        return new TablePlans(sink, Plugins.All.SourceOf("postgresql://source.invalid/none"), target).Of(Source.Described);
+        return new TablePlans(sink, Plugins.All.SourceOf("postgresql://source.invalid/none"), target)
+            .Of(Source.Described);
     }
 
     /// <summary>The journal's entries of a change, which have cells and rising offsets.</summary>
@@ -89,7 +90,8 @@ internal sealed class RuledTable
 
     /// <summary>The same for a change that the target gets as one entry.</summary>
     public async Task<ChangeEntry> WrittenAsync(TablePlan plan, RowChange change) =>
-        Assert.Single(await ApplyAsync(plan, change)).Entry ?? throw new InvalidOperationException("It is not written.");
+        Assert.Single(await ApplyAsync(plan, change)).Entry
+        ?? throw new InvalidOperationException("It is not written.");
 
     /// <summary>All bytes that a target could get of an entry.</summary>
     public static string TextOf(ChangeEntry? entry) => entry?.Record is not { } record ? ""

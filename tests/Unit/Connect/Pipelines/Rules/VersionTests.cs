@@ -68,10 +68,13 @@ public sealed class VersionTests
     /// <summary>Writes in a new session, and returns the number of events.</summary>
     private async Task<int> WriteAsync(MemoryTable target, string mode, IEnumerable<TypedChange> changes)
     {
-        Assert.True(ModeLimits.TryGetColumns(mode, _table.Source.Described, out var columns, out var obstacle), obstacle);
-        var versions = new TableVersions(new ModeLayout(mode, _table.Names, _table.Names.Topic, columns), pads: true, "test");
+        Assert.True(
+            ModeLimits.TryGetColumns(mode, _table.Source.Described, out var columns, out var obstacle), obstacle);
+        var versions = new TableVersions(
+            new ModeLayout(mode, _table.Names, _table.Names.Topic, columns), pads: true, "test");
         var events = new List<ChangeEntry>();
-        Assert.True(await versions.ApplyAsync([.. changes.Select(it => versions.Reader.Read(it)!)], [], target, events, Token));
+        Assert.True(await versions.ApplyAsync(
+            [.. changes.Select(it => versions.Reader.Read(it)!)], [], target, events, Token));
         await target.WriteAsync(events, Token);
         return events.Count;
     }
