@@ -50,6 +50,8 @@ public sealed class TableTests
             if (load is StoreLoad store && (Plan.Has("targets") || Plan.Has($"target-{name}")))
                 Note($"target-{name}", await Record.ExceptionAsync(() => TargetsPart.RunAsync(report, store)));
         }
+        if (Plan.Has("rules"))
+            Note("rules", await Record.ExceptionAsync(() => RulesPart.RunAsync(report)));
         if (Plan.Has("history"))
             Note("history", await Record.ExceptionAsync(() => HistoryPart.RunAsync(report)));
         if (Plan.Has("sql"))
