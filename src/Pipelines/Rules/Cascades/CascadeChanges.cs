@@ -62,15 +62,9 @@ internal sealed class CascadeChanges(
             return _links[table].Any(it => it.Link.ActsOnDelete()) ? old : null;
         foreach (var (child, link) in _links[table].Where(it => it.Link.ActsOnUpdate()))
         {
-<<<<<<< HEAD
             if (changesKey || link.Parent.Columns.Any(column => MayDiffer(old, change.After, column)))
                 throw TableRefusedException.CopyOf(child.Names.FullName,
                     CopyReasons.Cascade.Because($"a key of {table} that it refers to has changed"));
-=======
-            if (changesKey || link.Parent.Columns.Any(column => MayDiffer(old, change.Row, column)))
-                throw TableRefusedException.CopyOf(child.Names.FullName,
-                    CopyReasons.Cascade.Because($"a key of {table} that it refers to has changed"));
->>>>>>> guards
         }
         return null;
     }
