@@ -78,7 +78,7 @@ internal sealed class SnapshotEvents(
         if (record.Definition is { } definition)
         {
             var value = Keep(record.Value);
-            var origin = Cell.Take(ref value).Bytes;
+            var origin = value.IsEmpty ? default : Cell.Take(ref value).Bytes; // A tombstone has no value.
             var row = new StoredRow(definition, Keep(record.Key), origin, value, record.Headers ?? [], _events)
             {
                 Time = time,

@@ -10,7 +10,9 @@ namespace Millrace.Web.Tracing;
 /// </summary>
 internal sealed class ReadableRow(JsonElement row)
 {
-    public Truth Of(ColumnTest test)
+    public Truth Of(RowFilter filter) => filter.Of(this, static (test, self) => self.Of(test));
+
+    private Truth Of(ColumnTest test)
     {
         if (row.EnumerateObject().Where(it => test.Column.MayBe(it.Name)).ToList() is not [var column])
             return Truth.Undecided;

@@ -105,7 +105,7 @@ internal sealed record TraceScope(string Capture, IReadOnlyList<TracedTable> Tab
         if (Key is null || IsRemoval || new TablePlans(sink).Of(Tables[0].Name).Filter?.Condition is not { } filter)
             return Verdict.Done;
         var truth = isApplied && Change is null && RowInTopic is { } json
-            ? filter.Of(new ReadableRow(JsonElement.Parse(json)), (test, row) => row.Of(test))
+            ? new ReadableRow(JsonElement.Parse(json)).Of(filter)
             : Change is { } change && new TypedChanges().Read(change).After is { } after ? filter.Of(after)
             : Truth.Undecided;
         return truth switch

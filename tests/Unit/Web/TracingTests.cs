@@ -5,7 +5,6 @@ using Millrace.Connect;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines;
 using Millrace.Pipelines.Definitions;
-using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Pipelines.Status;
 using Millrace.Web.Tracing;
 
@@ -106,7 +105,7 @@ public sealed class TracingTests
     {
         var row = new ReadableRow(JsonElement.Parse($$"""{"a": {{value}} }"""));
 
-        Assert.Equal(truth, RuleOptions.Parse("t", filter).OfReadable(row).ToString());
+        Assert.Equal(truth, row.Of(RuleOptions.Parse("t", filter)).ToString());
     }
 
     [Fact]

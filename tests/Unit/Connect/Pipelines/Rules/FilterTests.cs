@@ -1,5 +1,5 @@
 using System.Globalization;
-using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Rules;
 using static Millrace.Unit.Connect.Pipelines.Rules.RuledTable;

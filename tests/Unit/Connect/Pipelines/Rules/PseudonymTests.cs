@@ -1,5 +1,5 @@
 using System.Text;
-using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Rules.Plans;
 using Millrace.Pipelines.Targets;

@@ -1,8 +1,10 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Millrace.Connect.Cdc.Model;
+using Millrace.Configuration;
+using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Rules;

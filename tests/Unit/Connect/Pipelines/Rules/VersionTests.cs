@@ -1,5 +1,6 @@
-using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines;
 using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Modes;
