@@ -31,7 +31,7 @@ internal sealed class RulesPart(PrivatePostgres source, MillraceServer server)
             "--set", "config.providers=env", "--set", "config.providers.env.param.allowlist.pattern=BENCH_.*");
         var part = new RulesPart(source, server);
         await part.CompareAsync(report, "a pseudonym and a cast to ClickHouse", "analytic",
-            [.. Pseudonym, "--cast", "*_accounts.balance to double"],
+            [.. Pseudonym, "--cast", "column *_accounts.balance to double"],
             name => Task.FromResult(new Target(clickHouse.UrlOf(), clickHouse.QueryAsync)));
         await part.CompareAsync(report, "a pseudonym to PostgreSQL", "relational", Pseudonym, async name =>
         {

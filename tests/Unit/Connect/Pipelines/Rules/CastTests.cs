@@ -13,7 +13,7 @@ public sealed class CastTests
     [Fact]
     public async Task AFilterTestsTheSourcesTypeAndTheTargetGetsTheCast()
     {
-        var plan = _prices.PlanOf(where: "amount > 9", casts: ["prices.amount to text", "prices.code to bigint"]);
+        var plan = _prices.PlanOf(where: "amount > 9", casts: ["column prices.amount to text", "column prices.code to bigint"]);
 
         var row = await _prices.WrittenAsync(plan, _prices.Source.Insert("1", "10.50", "42"));
 
@@ -26,7 +26,7 @@ public sealed class CastTests
     public async Task AVerbatimTextBecomesAValue()
     {
         var row = await _prices.WrittenAsync(
-            _prices.PlanOf(casts: ["prices.amount to text"]), _prices.Source.Insert("1", "NaN"));
+            _prices.PlanOf(casts: ["column prices.amount to text"]), _prices.Source.Insert("1", "NaN"));
 
         Assert.Equal("NaN", $"{ValueOf(row)?["after"]?["amount"]}");
         Assert.Null(HeaderOf(row, ChangeReader.VerbatimHeader));
@@ -38,7 +38,7 @@ public sealed class CastTests
         _prices.Source.Insert("1", "1.00", "42");
 
         var update = await _prices.WrittenAsync(
-            _prices.PlanOf(casts: ["prices.code to bigint"]),
+            _prices.PlanOf(casts: ["column prices.code to bigint"]),
             _prices.Source.Update("1", "amount", "2.00", omitted: "code"));
 
         Assert.Null(ValueOf(update)?["after"]?["code"]);
@@ -48,7 +48,7 @@ public sealed class CastTests
     [Fact]
     public async Task AValueThatDoesNotFitStopsTheStreamButNotAResync()
     {
-        var plan = _prices.PlanOf(casts: ["prices.code to bigint"]);
+        var plan = _prices.PlanOf(casts: ["column prices.code to bigint"]);
         var change = _prices.Source.Insert("1", null, "x");
 
         var refusal = await Assert.ThrowsAsync<TableRefusedException>(() => _prices.ApplyAsync(plan, change));

@@ -89,7 +89,7 @@ public sealed class PseudonymTests
     public async Task ARefusalQuotesNoHiddenValue()
     {
         var plan = _people.PlanOf(
-            ["people.name:hmac", "people.notes:mask $.phone"], casts: ["people.visits to boolean"]);
+            ["people.name:hmac", "people.notes:mask $.phone"], casts: ["column people.visits to boolean"]);
 
         var ofMask = await RefusalAsync(_people.Source.Insert("Ann", "1990-05-17", "{Ann"));
         var ofCast = await RefusalAsync(_people.Source.Insert("Ann", "1990-05-17", null, "7"));
