@@ -4,6 +4,7 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
@@ -17,12 +18,13 @@ internal sealed class PlanRunner
     private readonly TypedChanges _changes = new();
     private readonly ChangeWriter _writer = new();
 
-    /// <summary>Applies the rules up to the layout. An entry that no rule concerns is not read.</summary>
+    /// <summary>Applies the rules up to the layout to a change of rows, which is read only if one concerns it.
+    /// </summary>
     /// <returns>The entry is null unless it may be written.</returns>
     /// <exception cref="TableRefusedException">A value needs the user.</exception>
     public (RuleOutcome Outcome, ChangeEntry? Entry) Apply(TablePlan plan, ChangeEntry entry)
     {
-        if (entry.Migration is null && !plan.Concerns(_changes.RowSchemaOf(entry)))
+        if (plan.Filter is null && plan.Casts is null && !Hides(plan.Pseudonyms, entry))
             return (RuleOutcome.Write, entry);
         var change = _changes.Read(entry);
         var result = plan.Apply(change);
@@ -45,4 +47,8 @@ internal sealed class PlanRunner
             return row => Apply(plan, row).Entry ?? throw new InvalidOperationException("Only a filter drops a row.");
         return plan.Layout.NewLoader() is { } load ? row => load(plan.Apply(_changes.Read(row)).Change) : null;
     }
+
+    /// <summary>A tombstone has no schema of rows, but its key may have hidden values.</summary>
+    private bool Hides(TablePseudonyms? pseudonyms, ChangeEntry entry) =>
+        pseudonyms is not null && (_changes.RowSchemaOf(entry) is not { } row || pseudonyms.HidesAnyOf(row));
 }

@@ -50,10 +50,6 @@ internal sealed record TablePlan
     /// </summary>
     public bool AllowsChecksums => !MayHideValues && Mode is null;
 
-    /// <summary>Whether a change whose rows have a schema must be read; null is the schema of a tombstone.</summary>
-    public bool Concerns(Schema? row) => Filter is not null || Casts is not null || Layout is not null
-        || (Pseudonyms is not null && (row is null || Pseudonyms.HidesAnyOf(row)));
-
     /// <summary>The table as the target has it.</summary>
     public DescribedTable Describe(DescribedTable table)
     {

@@ -13,7 +13,8 @@ public sealed class CastTests
     [Fact]
     public async Task AFilterTestsTheSourcesTypeAndTheTargetGetsTheCast()
     {
-        var plan = _prices.PlanOf(where: "amount > 9", casts: ["column prices.amount to text", "column prices.code to bigint"]);
+        var plan = _prices.PlanOf(
+            where: "amount > 9", casts: ["column prices.amount to text", "column prices.code to bigint"]);
 
         var row = await _prices.WrittenAsync(plan, _prices.Source.Insert("1", "10.50", "42"));
 
