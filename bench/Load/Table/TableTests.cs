@@ -50,21 +50,19 @@ public sealed class TableTests
             if (load is StoreLoad store && (Plan.Has("targets") || Plan.Has($"target-{name}")))
                 Note($"target-{name}", await Record.ExceptionAsync(() => TargetsPart.RunAsync(report, store)));
         }
-        if (Plan.Has("rules"))
-            Note("rules", await Record.ExceptionAsync(() => RulesPart.RunAsync(report)));
-        if (Plan.Has("history"))
-            Note("history", await Record.ExceptionAsync(() => HistoryPart.RunAsync(report)));
-        if (Plan.Has("sql"))
-            Note("sql", await Record.ExceptionAsync(() => SqlPart.RunAsync(report)));
-        if (Plan.Has("sql-state"))
-            Note("sql-state", await Record.ExceptionAsync(() => SqlStatePart.RunAsync(report)));
-        if (Plan.Has("views"))
-            Note("views", await Record.ExceptionAsync(() => ViewsPart.RunAsync(report)));
+        await MeasureAsync("rules", RulesPart.RunAsync);
+        await MeasureAsync("history", HistoryPart.RunAsync);
+        await MeasureAsync("sql", SqlPart.RunAsync);
+        await MeasureAsync("sql-state", SqlStatePart.RunAsync);
+        await MeasureAsync("views", ViewsPart.RunAsync);
         if (Plan.Has("start"))
             Guard("start", () => NodeParts.Start(report));
         await File.WriteAllTextAsync(
             Checkout.File("bench", "results.md"), $"{report}", TestContext.Current.CancellationToken);
         Assert.True(failures.Count == 0, string.Join('\n', failures));
+
+        async Task MeasureAsync(string part, Func<Report, Task> run) =>
+            Note(part, Plan.Has(part) ? await Record.ExceptionAsync(() => run(report)) : null);
 
         void Guard(string part, Action run) => Note(part, Record.Exception(run));
 
