@@ -1,7 +1,6 @@
 using Millrace.Base;
 using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Config;
-using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;

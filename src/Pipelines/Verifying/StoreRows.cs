@@ -9,7 +9,6 @@ using Millrace.Pipelines.Rules.Keyless;
 using Millrace.Pipelines.Rules.Plans;
 using Millrace.Pipelines.Sinks;
 using Millrace.Schemas.Data;
-using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Verifying;
 

@@ -8,7 +8,6 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Connect.Verifying;
-using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Rules.Plans;
 using Millrace.Pipelines.Status;
 

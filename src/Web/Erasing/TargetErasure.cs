@@ -5,7 +5,6 @@ using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Core.Model;
 using Millrace.Pipelines;
-using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Rules.Modes;
 using Millrace.Pipelines.Rules.Plans;
 using Millrace.Web.Tracing;

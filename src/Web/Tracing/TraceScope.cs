@@ -9,7 +9,6 @@ using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Pipelines.Rules.Plans;
-using Millrace.Schemas.Changes;
 using Millrace.Web.Access;
 using Millrace.Web.Feeds;
 using Millrace.Web.Sql;

@@ -1,9 +1,7 @@
-using System.Text;
 using Millrace.Connect.Copying;
 using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
-using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Rules.Casts;
 

@@ -1,13 +1,6 @@
-using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
-using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Changes;
-using Millrace.Pipelines.Core;
-using Millrace.Pipelines.Targets;
-using Millrace.Schemas.Changes;
-using Millrace.Schemas.Data;
-using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Rules.Modes;
 

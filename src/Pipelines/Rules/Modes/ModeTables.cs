@@ -1,7 +1,6 @@
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Changes;
-using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 

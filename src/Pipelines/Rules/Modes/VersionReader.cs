@@ -1,7 +1,4 @@
-using Millrace.Connect.Cdc;
-using Millrace.Connect.Journal;
 using Millrace.Pipelines.Changes;
-using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;

@@ -1,14 +1,7 @@
-using Millrace.Connect;
-using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
-using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Changes;
-using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Targets;
-using Millrace.Schemas.Changes;
-using Millrace.Schemas.Data;
-using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Rules.Plans;
 

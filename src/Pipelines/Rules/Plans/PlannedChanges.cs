@@ -1,16 +1,12 @@
 using System.Collections.Concurrent;
 using Millrace.Connect;
-using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
-using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Casts;
 using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Targets;
-using Millrace.Schemas.Changes;
-using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Rules.Plans;

@@ -1,8 +1,6 @@
-using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
-using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Cascades;
 using Millrace.Pipelines.Rules.Casts;
@@ -11,8 +9,6 @@ using Millrace.Pipelines.Rules.Modes;
 using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
-using Millrace.Schemas.Changes;
-using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Rules.Plans;

@@ -1,18 +1,11 @@
 using System.Runtime.CompilerServices;
-using Millrace.Connect;
 using Millrace.Connect.Config;
-using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Stored;
 using Millrace.Connect.Verifying;
-using Millrace.Pipelines.Changes;
-using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
-using Millrace.Schemas.Changes;
-using Millrace.Schemas.Data;
-using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Rules.Plans;
 

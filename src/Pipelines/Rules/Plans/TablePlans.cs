@@ -1,10 +1,8 @@
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
-using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
-using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
@@ -14,8 +12,6 @@ using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Rules.Keyless;
 using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Targets;
-using Millrace.Schemas.Changes;
-using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 

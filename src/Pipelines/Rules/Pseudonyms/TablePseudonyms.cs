@@ -1,15 +1,10 @@
 using System.Runtime.CompilerServices;
-using Millrace.Connect;
 using Millrace.Connect.Copying;
-using Millrace.Connect.Journal;
-using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Changes;
-using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
-using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Rules.Pseudonyms;

@@ -7,7 +7,6 @@ using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Rules.Plans;
 using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Targets;
-using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Unit.Connect.Pipelines;

@@ -2,9 +2,7 @@ using Millrace.Connect.Cdc;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines;
 using Millrace.Pipelines.Changes;
-using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Modes;
-using Millrace.Pipelines.Targets;
 
 namespace Millrace.Unit.Connect.Pipelines.Rules;
 
