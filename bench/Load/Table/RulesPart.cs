@@ -32,7 +32,7 @@ internal sealed class RulesPart(PrivatePostgres source, MillraceServer server)
         var part = new RulesPart(source, server);
         await part.CompareAsync(report, "a pseudonym and a cast to ClickHouse", "analytic",
             [.. Pseudonym, "--cast", "column *_accounts.balance to double"],
-            name => Task.FromResult(new Target(clickHouse.UrlOf(), clickHouse.QueryAsync)));
+            name => Task.FromResult(new Target(clickHouse.UrlOf(), sql => clickHouse.QueryAsync(sql))));
         await part.CompareAsync(report, "a pseudonym to PostgreSQL", "relational", Pseudonym, async name =>
         {
             await source.CreateDatabaseAsync($"{name}_copy");
