@@ -28,6 +28,10 @@ internal sealed class PseudonymKey(byte[] secret)
     /// <summary>No UTF-8 begins with these bytes, so no value's pseudonym reveals a shift.</summary>
     private const byte OfShift = 0xFF, OfCheck = 0xFE;
 
+    /// <summary>The thread's last key, since preparing one costs more than a short value's hash.</summary>
+    [ThreadStatic]
+    private static (PseudonymKey Key, IncrementalHash Hmac)? _prepared;
+
     public string Check => Convert.ToHexStringLower(Hash([OfCheck]), 0, 8);
 
     /// <param name="sink">The properties of the pipeline's sink, with their references resolved.</param>
@@ -76,5 +80,14 @@ internal sealed class PseudonymKey(byte[] secret)
         return 1 + (int)(BinaryPrimitives.ReadUInt32BigEndian(hash) % MaxShiftDays);
     }
 
-    private byte[] Hash(ReadOnlySpan<byte> data) => HMACSHA256.HashData(secret, data);
+    private byte[] Hash(ReadOnlySpan<byte> data)
+    {
+        if (_prepared is not var (key, hmac) || key != this)
+        {
+            _prepared?.Hmac.Dispose();
+            _prepared = (this, hmac = IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, secret));
+        }
+        hmac.AppendData(data);
+        return hmac.GetHashAndReset();
+    }
 }
