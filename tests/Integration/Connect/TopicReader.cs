@@ -72,4 +72,7 @@ internal sealed record TopicRecord(
     string Topic, int Partition, string? Key, string? Value, IReadOnlyList<(string Name, string? Value)> Headers)
 {
     public long Offset { get; init; }
+
+    /// <summary>The key, the value and the headers' values, for a search.</summary>
+    public string AllText => string.Join('\n', [Key, Value, .. Headers.Select(header => header.Value)]);
 }

@@ -71,8 +71,8 @@ internal static class FoldedTopics
                 case "c" or "r" or "u" when NewRowOf(change) is { } row:
                     var isNewKey = record.Headers.Any(header => header.Name == "__debezium.oldkey");
                     var before = isNewKey ? lastDeleted : rows.GetValueOrDefault(key);
-                    if (before is not null && row.GetValueOrDefault("body") == Unchanged)
-                        row["body"] = before["body"];
+                    foreach (var column in row.Keys.Where(column => row[column] == Unchanged).ToList())
+                        row[column] = before is null ? Unchanged : before.GetValueOrDefault(column, Unchanged);
                     rows[key] = row;
                     break;
             }

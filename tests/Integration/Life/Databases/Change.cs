@@ -11,5 +11,8 @@ internal sealed record Update(Table Table, int Row, Dictionary<string, object?> 
 
 internal sealed record Delete(Table Table, int Row) : Change(Table, Row);
 
+/// <summary>A write that only SQL can express.</summary>
+internal sealed record Statement(Table Table, string Sql) : Change(Table, Row: 0);
+
 /// <summary>Stores the sum of a table's amounts in the ledger.</summary>
 internal sealed record Total(Table Summed) : Change(Table.Ledger, Summed.Number);

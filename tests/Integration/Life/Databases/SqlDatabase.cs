@@ -97,8 +97,13 @@ internal abstract class SqlDatabase(string product, Side side) : Database(produc
         while (await reader.NextResultAsync());
         return rows;
 
-        string? TextOf(int field) =>
-            reader.IsDBNull(field) ? null : Convert.ToString(reader.GetValue(field), CultureInfo.InvariantCulture);
+        string? TextOf(int field) => reader.GetValue(field) switch
+        {
+            DBNull => null,
+            DateTime time => time.ToString("yyyy-MM-dd HH:mm:ss.FFFFFF", CultureInfo.InvariantCulture),
+            byte[] bytes => $@"\x{Convert.ToHexStringLower(bytes)}",
+            var value => Convert.ToString(value, CultureInfo.InvariantCulture),
+        };
     }
 
     public async Task<List<string>> LinesAsync(string sql) =>
@@ -117,6 +122,7 @@ internal abstract class SqlDatabase(string product, Side side) : Database(produc
         Update update => $"UPDATE {change.Table.Name} SET " +
             $"{string.Join(", ", update.Values.Select(it => $"{it.Key} = {Literal(it.Value)}"))} " +
             $"WHERE n = {change.Row}",
+        Statement statement => statement.Sql,
         Total { Summed.Oddity: Oddity.MyIsam } =>
             $"UPDATE ledger SET amount = {Table.UnknownSum} WHERE n = {change.Row}",
         Total total => $"UPDATE ledger SET amount = {SumOf(total.Summed)} WHERE n = {change.Row}",

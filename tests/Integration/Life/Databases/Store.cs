@@ -81,6 +81,16 @@ internal abstract class Store(string product, Side side = Side.Target) : IAsyncD
     /// <summary>The text of each row's values by column. If a column is named, the others may be absent.</summary>
     public abstract Task<List<Dictionary<string, string?>>> RowsAsync(Table table, string? column = null);
 
+    /// <summary>All that the store has, with the pipeline's own tables, as one text in which to search for a value.
+    /// </summary>
+    public virtual async Task<string> DumpAsync()
+    {
+        var values = new List<string?>();
+        foreach (var table in await TablesAsync())
+            values.AddRange((await RowsAsync(new Table(0, table, KeyKind.Number))).SelectMany(row => row.Values));
+        return string.Join('\n', values);
+    }
+
     /// <summary>The amount in a row of the ledger; null without that row.</summary>
     public virtual async Task<long?> LedgerAsync(int row) =>
         (await RowsAsync(Table.Ledger)).Find(it => it["n"] == $"{row}")?["amount"] is { } amount

@@ -53,6 +53,10 @@ internal sealed class ClickHouseStore() : ProcessStore<ClickHouseTarget>("clickh
             .ToDictionary(it => it.Key, it => row.GetValueOrDefault(Presence + it.Key) == "false" ? null : it.Value));
     }
 
+    /// <summary>Without FINAL, it also has the replaced and deleted rows that no merge has removed yet.</summary>
+    public override async Task<string> DumpAsync() => string.Concat(await Task.WhenAll(
+        (await TablesAsync()).Select(table => Server.QueryAsync($"SELECT * FROM `{table}`"))));
+
     public override IEnumerable<UserObject> UserObjectsOn(Table table)
     {
         yield return Clause("skipping index", "ADD", $"INDEX {UserObject.Prefix} _version TYPE minmax GRANULARITY 1");

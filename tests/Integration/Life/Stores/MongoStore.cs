@@ -14,6 +14,9 @@ internal sealed class MongoStore() : MongoDatabase(Side.Target)
         (await Collection(table).Find("{}").Project("{_id: 0}").ToListAsync())
         .ConvertAll(document => TargetStores.RowOf(MongoSource.JsonOf(document, countsTimes: false)));
 
+    public override async Task<string> DumpAsync() => string.Concat(await Task.WhenAll((await TablesAsync()).Select(
+        async name => (await Collection(new Table(0, name, KeyKind.Number)).Find("{}").ToListAsync()).ToJson())));
+
     public override async Task<Balance> BalanceAsync(Table table) => await base.BalanceAsync(table.Oddity == Oddity.Name
         ? new Table(table.Number, TargetStores.NameIn(await TablesAsync(), table.Name), table.Key)
         : table);

@@ -55,6 +55,13 @@ internal sealed class RedisStore() : ProcessStore<RedisTarget>("redis", new Redi
         (await ListAsync<string[]>("EVAL", Read, "0", $"{table.Name}:*")).ConvertAll(
             hash => hash.Select(TextOf).Chunk(2).ToDictionary(field => field[0], string? (field) => field[1]));
 
+    public override async Task<string> DumpAsync()
+    {
+        await RunAsync("CONFIG", "SET", "rdbcompression", "no");
+        await RunAsync("SAVE");
+        return await File.ReadAllTextAsync(Path.Combine(Data, "dump.rdb"));
+    }
+
     public override IEnumerable<UserObject> UserObjectsOn(Table table)
     {
         var key = UserObject.NameFor(table);

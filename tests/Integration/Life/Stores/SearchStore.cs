@@ -60,6 +60,9 @@ internal sealed class SearchStore(SharedServers servers) : Store("opensearch")
         return [.. found["hits"]!["hits"]!.AsArray().Select(hit => RowOf(hit?["_source"]))];
     }
 
+    public override async Task<string> DumpAsync() =>
+        $"{await Server.SendAsync(HttpMethod.Get, $"*{_prefix}*/_search?size=10000&expand_wildcards=all")}";
+
     /// <summary>The status speaks of what is stored, which a search shows only after the next refresh.</summary>
     public override async Task<long?> LedgerAsync(int row)
     {

@@ -57,6 +57,9 @@ internal sealed class WebhookStore() : Store(Name)
         }
     }
 
+    public override Task<string> DumpAsync() => Task.FromResult(
+        string.Join('\n', _api.Accepted.SelectMany(request => request.Headers.Values.Append(request.Body))));
+
     protected override Task PrepareAsync()
     {
         _api.Respond = (request, response) =>

@@ -1,0 +1,192 @@
+using System.Globalization;
+using Millrace.Integration.Life;
+using Millrace.Integration.Pairs.Choices;
+using Millrace.Integration.Pairs.Shop;
+
+namespace Millrace.Integration.Pairs.Rules;
+
+/// <summary>
+/// Gives a combination's rules to as many tables as can have them. Each rule adds its options, and says what they make
+/// of the rows.
+/// </summary>
+internal sealed class RuleSet
+{
+    private readonly Combination _combination;
+
+    /// <param name="keyFile">The file with <see cref="Pseudonyms.Key"/>.</param>
+    public RuleSet(Combination combination, IEnumerable<ShopTable> tables, string keyFile)
+    {
+        _combination = combination;
+        Tables = [.. tables.Select(table => new TableRules(table))];
+
+        // A filter needs to know the modes, and an allow list the pseudonyms.
+        foreach (var rule in combination.Rules.OrderBy(rule => rule is Rule.Where or Rule.AllowColumns))
+            Add(rule, combination.RandomFor($"{rule}"));
+        if (combination.HasAny(Rule.Hmac, Rule.Shift))
+            Options.AddRange("--pseudonym-key", $"${{file:{keyFile}}}");
+        foreach (var rules in Keyed.Where(_ => combination.WithholdsNewColumns))
+            rules.Allowed ??= [.. rules.Table.Fields];
+    }
+
+    public List<TableRules> Tables { get; }
+
+    public List<string> Options { get; } = [];
+
+    /// <summary>Only these can have pseudonyms and an allow list.</summary>
+    private IEnumerable<TableRules> Keyed => Tables.Where(rules => rules.Table.HasKey);
+
+    private void Add(Rule rule, Random random)
+    {
+        switch (rule)
+        {
+            case Rule.Mask:
+                Hide("--mask", rules => rules.Masked, "card");
+                break;
+            case Rule.ExcludeColumns:
+                Hide("--exclude-columns", rules => rules.Excluded, "pin");
+                break;
+            case Rule.Hmac:
+                AddHmac(random);
+                break;
+            case Rule.Cut:
+                AddCut("born", random.Pick("year", "month"));
+                AddCut("made", random.Pick("year", "month", "day", "day"));
+                break;
+            case Rule.Shift:
+                AddShift("seen", person: "n");
+                AddShift("due", person: random.Pick("n", "email"));
+                break;
+            case Rule.JsonMask:
+                foreach (var rules in Keyed)
+                    AddPseudonym(rules, "doc", $"mask {Pseudonyms.Paths}", (text, _) => Pseudonyms.Masked(text));
+                break;
+            case Rule.AllowColumns:
+                AddAllowList();
+                break;
+            case Rule.Where:
+                foreach (var rules in Tables.Where(CanHaveFilter))
+                    AddFilter(rules, random.Pick(Filter.All));
+                break;
+            case Rule.Rename:
+                foreach (var rules in Tables.Where(rules => rules.Table.Name == "people" || random.OneIn(2)))
+                    Options.AddRange("--rename", $"{rules.Table.Name}={rules.TargetName = $"our_{rules.Table.Name}"}");
+                break;
+            case Rule.Cast:
+                AddCasts();
+                break;
+            case Rule.SoftDelete:
+                AddMode(Mode.SoftDelete, "soft-delete");
+                break;
+            case Rule.History:
+                AddMode(Mode.History, "history");
+                break;
+            case Rule.SourceName:
+                Options.AddRange("--source-name", "acme");
+                Tables.ForEach(rules => rules.SourceName = "acme");
+                break;
+            case Rule.RowIds:
+                Options.Add("--row-ids");
+                Tables.ForEach(it => it.HasRowIds = !it.Table.HasKey && Products.IsAnalytic(_combination.Target));
+                break;
+            case Rule.FollowCascades:
+                Options.Add("--follow-cascades");
+                break;
+        }
+    }
+
+    private void Hide(string option, Func<TableRules, HashSet<Field>> hidden, string column)
+    {
+        Tables.ForEach(rules => hidden(rules).Add(rules.Table[column]));
+        Options.AddRange(option, string.Join(',', Tables.Select(rules => $"{rules.Table.Name}.{column}")));
+    }
+
+    /// <summary>A foreign key has the pseudonyms of the key that it refers to.</summary>
+    private void AddHmac(Random random)
+    {
+        List<string> columns = ["email", "token"];
+        if (!random.OneIn(3))
+            columns.AddRange("n", "code", "parent");
+        if (random.OneIn(2))
+            columns.Add("body");
+        foreach (var rules in Keyed)
+        {
+            foreach (var column in columns.Where(column => rules.Table.Find(column) is not null))
+                AddPseudonym(rules, column, "hmac", (text, _) => Pseudonyms.Hmac(text), ValueKind.Text);
+        }
+    }
+
+    private void AddCut(string column, string period) =>
+        AddTimePseudonym(column, period, (time, _, _) => Pseudonyms.Cut(time, period));
+
+    private void AddShift(string column, string person) => AddTimePseudonym(
+        column, $"shift by {person}", (time, table, row) => Pseudonyms.Shifted(time, row[table[person]]));
+
+    private void AddTimePseudonym(string column, string method, Func<DateTime, ShopTable, SourceRow, DateTime> convert)
+    {
+        foreach (var rules in Keyed)
+        {
+            AddPseudonym(rules, column, method,
+                (text, row) => Values.TextOf(convert(Values.TimeOf(text), rules.Table, row), rules.Table[column].Kind));
+        }
+    }
+
+    /// <summary>A collection lacks some of the columns, and gets the option all the same.</summary>
+    private void AddPseudonym(TableRules rules, string column, string method,
+        Func<string, SourceRow, string?> convert, ValueKind? kind = null)
+    {
+        Options.AddRange("--pseudonym", $"{rules.Table.Name}.{column}:{method}");
+        if (rules.Table.Find(column) is { } field)
+            rules.Pseudonyms[field] = new Conversion(kind ?? field.Kind, convert);
+    }
+
+    private void AddAllowList()
+    {
+        var names = Tables.Except(Keyed).Select(rules => $"{rules.Table.Name}.*").ToList();
+        foreach (var rules in Keyed)
+        {
+            rules.Allowed = [.. rules.Copied.Except(rules.Pseudonyms.Keys).Where(field => field.Name != "unlisted")];
+            names.AddRange(rules.Allowed.Select(field => $"{rules.Table.Name}.{field.Name}"));
+        }
+        Options.AddRange("--allow-columns", string.Join(',', names));
+    }
+
+    /// <summary>MySQL's cascades would evade the filter of a parent.</summary>
+    private bool CanHaveFilter(TableRules rules) => rules.Mode == Mode.Mirror
+        && (_combination.Source == Products.Postgres || Tables.TrueForAll(it => it.Table.Parent != rules.Table));
+
+    private void AddFilter(TableRules rules, Filter filter)
+    {
+        Options.AddRange("--where", $"{rules.Table.Name}:{filter.Condition}");
+        rules.Filter = row => filter.Holds(column => row[rules.Table[column]]);
+    }
+
+    private void AddCasts()
+    {
+        AddCast("price", "to text", ValueKind.Text,
+            text => Values.NumberOf(text).ToString("0.00", CultureInfo.InvariantCulture));
+        AddCast("digits", "to bigint", ValueKind.Integer, text => $"{Values.NumberOf(text)}");
+        AddCast("email", "to text", ValueKind.Text, text => text);
+        if (_combination.RandomFor("function").OneIn(2))
+            AddCast("padded", "using right-trim", ValueKind.Text, text => text.TrimEnd(' '));
+        else
+            AddCast("padded", "using empty-string-to-null", ValueKind.Text, text => text == "" ? null : text);
+    }
+
+    private void AddCast(string column, string action, ValueKind kind, Func<string, string?> convert)
+    {
+        foreach (var rules in Tables)
+        {
+            Options.AddRange("--cast", $"column {rules.Table.Name}.{column} {action}");
+            rules.Casts[rules.Table[column]] = new Conversion(kind, (text, _) => convert(text));
+        }
+    }
+
+    /// <summary>The two modes share the tables people and notes, in the order that the seed chooses.</summary>
+    private void AddMode(Mode mode, string word)
+    {
+        var takesPeople = _combination.RandomFor("modes").OneIn(2) == (mode == Mode.History);
+        var rules = Tables.Single(it => it.Table.Name == (takesPeople ? "people" : "notes"));
+        rules.Mode = mode;
+        Options.AddRange("--mode", $"{rules.Table.Name}={word}");
+    }
+}
