@@ -57,7 +57,7 @@ internal sealed class PairsRun(Workbench bench, int seed)
     private async Task LiveAsync(Scene scene)
     {
         var random = _combination.RandomFor("steps");
-        var writes = new Writes(scene.Shop, _combination.RandomFor("writes"));
+        var writes = new Writes(scene.Shop, _combination);
         var judge = new Judge(scene, _combination, scene.RulesOf(_combination), await scene.TopicsAsync());
         await writes.FillAsync();
         await scene.RunAsync(scene.CommandOf(_combination));
@@ -69,6 +69,8 @@ internal sealed class PairsRun(Workbench bench, int seed)
         await WriteAsync();
         await scene.RunAsync("pipeline", "resume", Pipeline);
         await judge.JudgeRowsAsync();
+        judge.JudgeThatOnlyFirstCopyRan();
+        writes.MayNeedCopies = true;
 
         var kinds = Shop.Migrations.KindsFor(_combination).ToArray();
         random.Shuffle(kinds);

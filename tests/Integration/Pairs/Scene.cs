@@ -17,6 +17,9 @@ internal sealed class Scene(Workbench bench, ShopDatabase shop, IDestination tar
 
     public string Bootstrap => bench.Server.Bootstrap;
 
+    /// <summary>The server's log, also of earlier seeds.</summary>
+    public string Log => bench.Server.AllErrors;
+
     public void Note(string text) => note(text);
 
     public RuleSet RulesOf(Combination combination) => new(combination, shop.Tables, bench.KeyFile);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Millrace.Integration.Life.Databases;
 using Millrace.Integration.Sinks.Relays;
@@ -17,6 +18,7 @@ internal sealed class WebhookStore() : Store(Name)
     private readonly Lock _lock = new();
     private readonly HttpTarget _api = new();
     private readonly ReceivedTables _tables = new();
+    private readonly ConcurrentQueue<Received> _requests = [];
     private long _refusesTicksUntilMs;
     private long _highestTick;
 
@@ -58,12 +60,13 @@ internal sealed class WebhookStore() : Store(Name)
     }
 
     public override Task<string> DumpAsync() => Task.FromResult(
-        string.Join('\n', _api.Accepted.SelectMany(request => request.Headers.Values.Append(request.Body))));
+        string.Join('\n', _requests.SelectMany(request => request.Headers.Values.Append(request.Body))));
 
     protected override Task PrepareAsync()
     {
         _api.Respond = (request, response) =>
         {
+            _requests.Enqueue(request);
             lock (_lock)
                 response.StatusCode = request.Method == "POST" ? Receive(request.Body) : 405;
             return "";

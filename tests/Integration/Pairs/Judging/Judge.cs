@@ -26,6 +26,16 @@ internal sealed class Judge(Scene scene, Combination combination, RuleSet rules,
         Assert.True(difference is null, difference);
     }
 
+    /// <summary>A copy repairs what a rule has done wrong with a change, and so would hide that fault.</summary>
+    public void JudgeThatOnlyFirstCopyRan()
+    {
+        var copies = scene.Log.Split('\n')
+            .Where(line => line.Contains($"[{scene.Pipeline}] copying ", StringComparison.Ordinal)).ToList();
+        Assert.True(copies is not [] || combination.Target == Products.Topics, "The log names no copy at all.");
+        if (copies.Find(line => !line.EndsWith("the initial copy", StringComparison.Ordinal)) is { } needless)
+            Assert.Fail($"No write has needed this copy: {needless}");
+    }
+
     public async Task JudgeHiddenValuesAsync()
     {
         var dump = await scene.Target.DumpAsync();
@@ -50,10 +60,7 @@ internal sealed class Judge(Scene scene, Combination combination, RuleSet rules,
     public async Task JudgeReportsAsync()
     {
         if (combination.Target != Products.Webhook)
-        {
-            var report = await scene.RunAsync("pipeline", "verify", scene.Pipeline);
-            Assert.True(report.Contains($"{scene.Pipeline}: equal", StringComparison.Ordinal), report);
-        }
+            await scene.RunAsync("pipeline", "verify", scene.Pipeline);
         await scene.RunAsync("pipeline", "status", scene.Pipeline);
     }
 

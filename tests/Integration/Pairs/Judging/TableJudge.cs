@@ -29,6 +29,10 @@ internal sealed class TableJudge(Combination combination, TableRules rules, List
             { HasRowIds: true } => ["_row_hash", "_row_id"],
             _ => [],
         };
+
+        // The parent is copied with its children when a key changes, and that copy's versions may be uncertain.
+        if (combination.Has(Rule.FollowCascades) && rules.Table.Name == "people")
+            columns.Add("_uncertain");
         if (combination.Source == Products.Mongo)
             columns.AddRange("_id", "id", "_document");
 
@@ -48,9 +52,9 @@ internal sealed class TableJudge(Combination combination, TableRules rules, List
     private string? OfRows()
     {
         var uncompared = Uncompared();
-        var extra = _found.ConvertAll(row => CellsOf(row.ExceptBy(uncompared, cell => cell.Key)));
+        var extra = _found.ConvertAll(Compared);
         var missing = new List<HashSet<string>>();
-        foreach (var cells in _expected.Select(row => CellsOf(row.Values)))
+        foreach (var cells in _expected.Select(row => Compared(row.Values)))
         {
             if (extra.Find(cells.SetEquals) is not { } equal || !extra.Remove(equal))
                 missing.Add(cells);
@@ -61,6 +65,8 @@ internal sealed class TableJudge(Combination combination, TableRules rules, List
             .Concat(extra.Take(MaxShownRows).Select(row => $"found:   {Described(row, missing)}"));
         return $"lacks {missing.Count} of {_expected.Count} rows, and has {extra.Count} others:\n  "
             + string.Join("\n  ", lines);
+
+        HashSet<string> Compared(Row row) => CellsOf(row.ExceptBy(uncompared, cell => cell.Key));
     }
 
     /// <summary>A key's versions follow each other without a gap, and the versions of one commit begin together.
@@ -96,10 +102,12 @@ internal sealed class TableJudge(Combination combination, TableRules rules, List
             return "has a row without _row_hash or _row_id.";
         if (_found.DistinctBy(row => $"{row["_row_hash"]} {row["_row_id"]}").Count() < _found.Count)
             return "has two rows with the same _row_hash and _row_id.";
-        var digests = _found.Select(row => new { Hash = row["_row_hash"], Amount = row["amount"] }).Distinct().ToList();
+        var digests = _found.Select(row => new { Hash = row["_row_hash"], Values = ValuesOf(row) }).Distinct().ToList();
         var isOneToOne = digests.Count == digests.DistinctBy(it => it.Hash).Count()
-            && digests.Count == digests.DistinctBy(it => it.Amount).Count();
+            && digests.Count == digests.DistinctBy(it => it.Values).Count();
         return isOneToOne ? null : "has equal rows with different values of _row_hash, or different rows with one.";
+
+        string ValuesOf(Row row) => string.Join('|', rules.Copied.Select(field => row.GetValueOrDefault(field.Name)));
     }
 
     /// <summary>Some stores do not tell NULL from a missing field.</summary>

@@ -164,7 +164,8 @@ internal sealed class RuleSet
     {
         AddCast("price", "to text", ValueKind.Text,
             text => Values.NumberOf(text).ToString("0.00", CultureInfo.InvariantCulture));
-        AddCast("digits", "to bigint", ValueKind.Integer, text => $"{Values.NumberOf(text)}");
+        if (Products.IsAnalytic(_combination.Target)) // a relational target gets no number from a text
+            AddCast("digits", "to bigint", ValueKind.Integer, text => $"{Values.NumberOf(text)}");
         AddCast("email", "to text", ValueKind.Text, text => text);
         if (_combination.RandomFor("function").OneIn(2))
             AddCast("padded", "using right-trim", ValueKind.Text, text => text.TrimEnd(' '));

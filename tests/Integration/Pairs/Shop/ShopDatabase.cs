@@ -8,7 +8,7 @@ namespace Millrace.Integration.Pairs.Shop;
 internal sealed class ShopDatabase
 {
     private readonly ShopTable _people, _notes, _items, _orders, _parts, _events;
-    private readonly bool _hasWholeOldRows;
+    private readonly bool _hasFilters;
     private int _commits;
 
     public ShopDatabase(Database database, Combination combination)
@@ -22,10 +22,14 @@ internal sealed class ShopDatabase
         _orders = new ShopTable("orders", KeyKind.Number, product, _people);
         _parts = new ShopTable("parts", KeyKind.Number, product, _orders) { OnDelete = "SET NULL" };
         _events = new ShopTable("events", KeyKind.Number, product) { HasKey = false };
-        _hasWholeOldRows = random.OneIn(3);
+        LogsWholeRows = product != Products.Postgres || random.OneIn(3);
+        _hasFilters = combination.Has(Rule.Where);
     }
 
     public Database Database { get; }
+
+    /// <summary>Whether an update's event has the large values that it leaves unchanged.</summary>
+    public bool LogsWholeRows { get; }
 
     /// <summary>Parents come before their children.</summary>
     public List<ShopTable> Tables { get; private set; } = [];
@@ -79,7 +83,9 @@ internal sealed class ShopDatabase
         var create = $"CREATE TABLE {table.Name} ({string.Join(", ", parts)})";
         if (Database is not PostgresDatabase)
             return create;
-        var identity = _hasWholeOldRows || !table.HasKey ? "FULL" : "DEFAULT";
+
+        // A cascade's update leaves the large values out, for which a filtered table would be copied.
+        var identity = LogsWholeRows || !table.HasKey || (_hasFilters && table.Parent is not null) ? "FULL" : "DEFAULT";
         return $"{create}; ALTER TABLE {table.Name} REPLICA IDENTITY {identity}, "
             + "ALTER body SET STORAGE EXTERNAL, ALTER doc SET STORAGE EXTERNAL";
     }

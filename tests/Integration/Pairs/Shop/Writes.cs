@@ -1,5 +1,6 @@
 using Millrace.Integration.Life;
 using Millrace.Integration.Life.Databases;
+using Millrace.Integration.Pairs.Choices;
 
 namespace Millrace.Integration.Pairs.Shop;
 
@@ -7,12 +8,13 @@ namespace Millrace.Integration.Pairs.Shop;
 /// The application's transactions. Each changes one row of every table. Every update gives the row another
 /// <c>amount</c>, which no rule hides, so the samples show each version that a history must have.
 /// </summary>
-internal sealed class Writes(ShopDatabase shop, Random random)
+internal sealed class Writes(ShopDatabase shop, Combination combination)
 {
     private const int FirstRows = 8;
 
     /// <summary>The rows whose keys have left their table, and may return.</summary>
     private readonly List<RowId> _gone = [];
+    private readonly Random _random = combination.RandomFor("writes");
     private int _lastNumber;
 
     private enum WriteKind
@@ -30,6 +32,9 @@ internal sealed class Writes(ShopDatabase shop, Random random)
         ChangeKey,
         Delete,
     }
+
+    /// <summary>Whether a round also has the writes for which, by the manual, a table is copied again.</summary>
+    public bool MayNeedCopies { get; set; }
 
     /// <summary>The first row of each table has no NULL, because a NULL in a document has no type.</summary>
     public async Task FillAsync()
@@ -60,7 +65,7 @@ internal sealed class Writes(ShopDatabase shop, Random random)
     private WriteKind[] Shuffled()
     {
         var kinds = Enum.GetValues<WriteKind>();
-        random.Shuffle(kinds);
+        _random.Shuffle(kinds);
         return kinds;
     }
 
@@ -74,7 +79,12 @@ internal sealed class Writes(ShopDatabase shop, Random random)
         if (kind is WriteKind.Insert or WriteKind.Return || table.Rows is [])
             return Insert(table, ++_lastNumber);
         var row = PickRow(table);
-        var small = ValuesOf(table.Fields.Where(field => field.Name is "amount" or "qty"));
+        var filterNeedsLargeValues = !MayNeedCopies && !shop.LogsWholeRows && combination.Has(Rule.Where);
+        var small = ValuesOf(table.Fields.Where(
+            field => field.Name is "amount" or "qty" || (filterNeedsLargeValues && field.Name is "body" or "doc")));
+        var keyChangeNeedsCopy = combination.Has(Rule.FollowCascades) && shop.Tables.Exists(it => it.Parent == table);
+        if (kind == WriteKind.ChangeKey && keyChangeNeedsCopy && !MayNeedCopies)
+            kind = WriteKind.SmallUpdate;
         if (kind is WriteKind.Delete or WriteKind.ChangeKey)
             _gone.Add(new RowId(table, row));
         return kind switch
@@ -93,7 +103,7 @@ internal sealed class Writes(ShopDatabase shop, Random random)
     private int PickRow(ShopTable table)
     {
         var parents = shop.Tables.Where(it => it.Parent == table).SelectMany(it => it.NumbersIn("parent")).ToList();
-        return random.Pick(parents is [] ? table.NumbersIn("n") : parents);
+        return _random.Pick(parents is [] ? table.NumbersIn("n") : parents);
     }
 
     /// <summary>A table without a key gets some rows twice.</summary>
@@ -101,9 +111,9 @@ internal sealed class Writes(ShopDatabase shop, Random random)
     {
         var values = WithKey(table, number, ValuesOf(table.Fields, hasNulls));
         if (table.Parent is { Rows: not [] } parent)
-            values["parent"] = random.Pick(parent.NumbersIn("n"));
+            values["parent"] = _random.Pick(parent.NumbersIn("n"));
         var insert = new Insert(table.Table, number, values);
-        return table.HasKey || random.OneIn(3) ? [insert] : [insert, insert];
+        return table.HasKey || _random.OneIn(3) ? [insert] : [insert, insert];
     }
 
     private string DeleteOfOne(ShopTable table, int row) => shop.Database is PostgresDatabase
@@ -113,7 +123,7 @@ internal sealed class Writes(ShopDatabase shop, Random random)
     private Dictionary<string, object?> ValuesOf(IEnumerable<Field> fields, bool hasNulls = true) =>
         fields.Where(field => field.Draw is not null).ToDictionary(
             field => field.Name,
-            field => hasNulls && !field.IsRequired && random.OneIn(8) ? null : field.Draw!(random));
+            field => hasNulls && !field.IsRequired && _random.OneIn(8) ? null : field.Draw!(_random));
 
     private static Dictionary<string, object?> WithKey(
         ShopTable table, int number, Dictionary<string, object?> values) =>
