@@ -1,5 +1,6 @@
 using System.Text;
 using Millrace.Integration.Connect;
+using Millrace.Integration.Sinks.Stores;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Released;
@@ -9,6 +10,10 @@ namespace Millrace.Integration.Released;
 internal sealed record ReleasedScript(string Name)
 {
     private const string NeedsPrefix = "# Needs:";
+
+    /// <summary>Among a script's needs, a server that the test starts, and no program.</summary>
+    private const string ClickHouse = "clickhouse";
+
     private const int PortCount = 12;
     private const int MaxLogLines = 40;
 
@@ -65,6 +70,8 @@ internal sealed record ReleasedScript(string Name)
     {
         var path = RequirePrograms();
         await using var postgres = Needs.Contains("postgres") ? await PrivatePostgres.StartAsync() : null;
+        await using var clickHouse =
+            Needs.Contains(ClickHouse) ? await StoreTarget.StartAsync(new ClickHouseTarget()) : null;
         var directory = Directory.CreateTempSubdirectory("millrace-");
         try
         {
@@ -72,6 +79,7 @@ internal sealed record ReleasedScript(string Name)
             await using var shell = ChildProcess.Start("env",
             [
                 $"--chdir={directory}", $"PATH={directory}:{path}", $"POSTGRES_PORT={postgres?.Port}",
+                $"CLICKHOUSE_PORT={clickHouse?.Port}",
                 $"FREE_PORTS={string.Join(' ', Enumerable.Range(0, PortCount).Select(_ => FreePort.Next()))}",
                 $"POLL_SECONDS={(int)PollTimeout.TotalSeconds}", .. PackageVariables(), "bash", ScriptFile,
             ]);
@@ -142,7 +150,7 @@ internal sealed record ReleasedScript(string Name)
         var path = Environment.GetEnvironmentVariable("PATH") ?? "";
         if (PrivatePostgres.Binaries() is { } binaries)
             path = $"{binaries}:{path}";
-        foreach (var program in Needs)
+        foreach (var program in Needs.Except([ClickHouse]))
         {
             if (ServerFolders.TryGetValue(program, out var server))
                 path = $"{path}:{TestServers.Require(server, "bin")}:{TestServers.Require(server, "usr/bin")}";

@@ -25,6 +25,10 @@ public static class ScriptSets
 
     public static IEnumerable<TheoryDataRow<string>> Release06Defaults => Members(nameof(Release06Defaults));
 
+    public static IEnumerable<TheoryDataRow<string>> PostgresValues => Members(nameof(PostgresValues));
+
+    public static IEnumerable<TheoryDataRow<string>> MySqlValues => Members(nameof(MySqlValues));
+
     private static IEnumerable<TheoryDataRow<string>> Members(string set) => ReleasedScript.All
         .Where(script => SetOf(script) == set).Select(script => new TheoryDataRow<string>(script.Name));
 
@@ -36,6 +40,8 @@ public static class ScriptSets
         _ when script.Name.StartsWith("0.3.0/defaults-", StringComparison.Ordinal) => nameof(Release03Defaults),
         _ when script.Name.StartsWith("0.3.0/", StringComparison.Ordinal) => nameof(Release03),
         _ when script.Name.StartsWith("0.6.0/defaults-", StringComparison.Ordinal) => nameof(Release06Defaults),
+        var needs when script.Name.StartsWith("0.6.0/values-", StringComparison.Ordinal) =>
+            needs.Contains("mysqld") ? nameof(MySqlValues) : nameof(PostgresValues),
         _ when script.Name.StartsWith("0.6.0/", StringComparison.Ordinal) => nameof(Release06),
         var needs when needs.Contains("etcd") => nameof(Cluster),
         var needs when needs.Contains("dotnet") => nameof(Packages),
