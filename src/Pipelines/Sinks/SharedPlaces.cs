@@ -35,7 +35,8 @@ internal sealed class SharedPlaces(TargetContext context)
         + "keys replace each other", Separate)
     {
         Severity = Severity.Hint,
-        IsWrong = order.MayHaveLostRows(table) && !order.Incomplete.Contains(table) && !order.KeepsExtraRows(table),
+        IsWrong = order.Of(table) is { MayHaveLostRows: true, KeepsExtraRows: false }
+            && !order.Incomplete.Contains(table),
         Table = table,
     };
 

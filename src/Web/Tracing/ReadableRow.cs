@@ -1,7 +1,8 @@
 using System.Text.Json;
+using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Schemas.Types;
 
-namespace Millrace.Pipelines.Rules.Filters.Syntax;
+namespace Millrace.Web.Tracing;
 
 /// <summary>
 /// Tests a row in JSON without a schema, whose decimals and times are readable. Pure.
@@ -9,7 +10,9 @@ namespace Millrace.Pipelines.Rules.Filters.Syntax;
 /// </summary>
 internal sealed class ReadableRow(JsonElement row)
 {
-    public Truth Of(ColumnTest test)
+    public Truth Of(RowFilter filter) => filter.Of(this, static (test, self) => self.Of(test));
+
+    private Truth Of(ColumnTest test)
     {
         if (row.EnumerateObject().Where(it => test.Column.MayBe(it.Name)).ToList() is not [var column])
             return Truth.Undecided;
