@@ -15,6 +15,9 @@ internal class RecordedPostgres(int port) : IRelationalServer
 
     public RecordedPort Port { get; } = new(port);
 
+    /// <summary>Further settings of the server, each as NAME=value.</summary>
+    public string Settings { get; init; } = "";
+
     /// <summary>The pg_dump that fits this server.</summary>
     public string DumpProgram => Path.Combine(Binaries(), "pg_dump");
 
@@ -67,6 +70,9 @@ internal class RecordedPostgres(int port) : IRelationalServer
     public TestDatabase Database(string name) => new("postgresql", Server.Port, name,
         () => new NpgsqlConnection($"{Server.ConnectionString(name)};Options=-c role=app"));
 
+    /// <summary>Runs statements in a session that stays open until the connection is disposed.</summary>
+    public Task<NpgsqlConnection> HoldAsync(string database, string sql) => Server.HoldAsync(database, sql);
+
     /// <summary>Returns when the journals have all changes: a slot's confirmed position never passes its journal.
     /// </summary>
     public async Task UntilCapturedAsync(MillraceServer server)
@@ -88,7 +94,7 @@ internal class RecordedPostgres(int port) : IRelationalServer
 
     private async Task StartAsync()
     {
-        _server = await PrivatePostgres.StartAsync("wal_recycle=off full_page_writes=off", Binaries());
+        _server = await PrivatePostgres.StartAsync($"wal_recycle=off full_page_writes=off {Settings}", Binaries());
         await Port.ForwardAsync(_server.Port);
     }
 
