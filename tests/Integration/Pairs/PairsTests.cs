@@ -37,7 +37,6 @@ public sealed class PairsTests(ITestOutputHelper output)
             {
                 var run = new PairsRun(bench, seed);
                 var outcome = await run.RunAsync();
-                if (Environment.GetEnvironmentVariable("PAIRS_DEBUG") is { } d) File.WriteAllText($"{d}/{seed}.txt", run.Script);
                 if (seeds is [_] && outcome.Failure is null)
                     output.WriteLine(run.Script);
                 output.WriteLine(outcome.Summary);
