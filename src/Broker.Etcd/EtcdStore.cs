@@ -237,20 +237,8 @@ internal sealed class EtcdStore : IQuorumStore
         }
     }
 
-    private async Task PreferOwnMemberAsync(CancellationToken stop)
-    {
-        if (!Member!.Watch.IsVoting)
-            return;
-        try
-        {
-            await Member.Endpoint.CallAsync("kv/range", _keys.Range("", "\0"), stop);
-            _client.PreferFirst();
-        }
-        catch (EtcdException)
-        {
-            // The client keeps the member that it has found.
-        }
-    }
+    private Task PreferOwnMemberAsync(CancellationToken stop) =>
+        Member!.Watch.IsVoting ? _client.PreferFirstAsync(stop) : Task.CompletedTask;
 
     private async Task<JsonNode?> CallAsync(string path, JsonObject request)
     {

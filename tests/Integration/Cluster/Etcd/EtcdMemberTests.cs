@@ -1,4 +1,5 @@
 using Millrace.Broker.Cluster;
+using Millrace.Broker.Etcd.Gateway;
 using Millrace.Broker.Etcd.Members;
 using Millrace.Shared;
 
@@ -49,6 +50,28 @@ public sealed class EtcdMemberTests : IDisposable
             keys.Add(key);
             return node.Put(key);
         }
+    }
+
+    [Fact]
+    public async Task AFailedCallDoesNotLeadToAMemberThatHangs()
+    {
+        await StartAll();
+        await _nodes[1].Signal("STOP");
+        await _nodes[0].OwnKeys();
+        var client = new EtcdClient(() => [.. _nodes.Select(node => node.Store.Member!.Endpoint)]);
+        var stop = TestContext.Current.CancellationToken;
+
+        // etcd refuses a read without a key.
+        await Assert.ThrowsAsync<EtcdException>(() => client.CallAsync("kv/range", [], stop));
+
+        await client.UseAsync(
+            member =>
+            {
+                Assert.NotSame(_nodes[1].Store.Member!.Endpoint, member);
+                return Task.CompletedTask;
+            },
+            stop);
+        await _nodes[1].Signal("CONT");
     }
 
     [Fact]
