@@ -1,5 +1,6 @@
 using Millrace.Base;
 using Millrace.Client.Placing;
+using Millrace.Client.Producing;
 
 namespace Millrace.Connect.Runtime.Cluster;
 
@@ -19,6 +20,7 @@ internal sealed class UnitRunner(
     private readonly SemaphoreSlim _reporting = new(1);
     private volatile Connectors? _running;
     private object? _reported; // the version of the connectors whose properties are in the topic
+    private (object? Of, List<PlainRecord> Entries) _definitions = (null, []); // of a version and an epoch
 
     /// <summary>The unit's connectors while they run here.</summary>
     public Connectors? Running => _running;
@@ -50,23 +52,14 @@ internal sealed class UnitRunner(
         {
             if (_running is not { } connectors || channel.Placement.Mine(unit) is not { } held)
                 return;
-            var version = connectors.Version;
-            var records = connectors.Records; // First, so that no record is newer than the reported connectors.
-            var states = connectors.States;
-            if (!version.Equals(_reported))
-            {
-                var properties = states.Select(state => state.Name).ToDictionary(
-                    name => name, name => connectors.Properties(name) ?? new Dictionary<string, string>());
-                var message = Message(WorkerMessageKind.Properties) with { Records = records };
-                await channel.WriteAsync(message with { Properties = properties }, cancellation);
-                await channel.EraseExposedAsync(unit, cancellation);
-                _reported = version;
-            }
 
-            await channel.WriteAsync(
-                Message(WorkerMessageKind.Heartbeat) with { States = [.. states.Select(Shortened)] }, cancellation);
-
-            WorkerMessage Message(WorkerMessageKind kind) => channel.Message(kind, unit) with { Ownership = held };
+            // The version and the records come first, so that neither is newer than the reported connectors.
+            var report = new Report(connectors, held, connectors.Version, connectors.Records, connectors.States);
+            var heartbeat = unit == WorkerChannel.Stored && channel.AllReadEntries
+                ? await WriteEntriesAsync(report, cancellation)
+                : await WritePropertiesAsync(report, cancellation);
+            await channel.EraseExposedAsync(unit, cancellation);
+            await channel.WriteAsync(heartbeat, cancellation);
         }
         finally
         {
@@ -77,6 +70,44 @@ internal sealed class UnitRunner(
     public static ConnectorReport Shortened(ConnectorReport state) => state.Topics.Count <= MaxReportedTopics
         ? state
         : state with { Topics = [.. state.Topics.OrderByDescending(topic => topic.LagRows).Take(MaxReportedTopics)] };
+
+    /// <summary>Writes what has changed, connector by connector, and returns the heartbeat that must follow.</summary>
+    private async Task<WorkerMessage> WriteEntriesAsync(Report report, CancellationToken cancellation)
+    {
+        var epoch = report.Held.Epoch;
+        _reported = null;
+        if (!(report.Version, epoch).Equals(_definitions.Of))
+        {
+            var definitions = report.States.Select(state => new ConnectorEntry(epoch, state.Name)
+            {
+                Properties = report.PropertiesOf(state.Name),
+                Record = report.Records.GetValueOrDefault(state.Name),
+            });
+            _definitions = ((report.Version, epoch), [.. definitions.Select(channel.Entries.Encode)]);
+        }
+
+        var states = report.States.Select(it => channel.Entries.Encode(new(epoch, it.Name) { State = Shortened(it) }));
+        await channel.WriteEntriesAsync(epoch, _definitions.Entries.Concat(states), cancellation);
+        return Message(WorkerMessageKind.Heartbeat, report) with { States = [], HasEntries = true };
+    }
+
+    /// <summary>Writes all properties as one record if any has changed, and returns a heartbeat with all states.
+    /// </summary>
+    private async Task<WorkerMessage> WritePropertiesAsync(Report report, CancellationToken cancellation)
+    {
+        if (!report.Version.Equals(_reported))
+        {
+            var properties = report.States.Select(state => state.Name).ToDictionary(name => name, report.PropertiesOf);
+            var message = Message(WorkerMessageKind.Properties, report) with { Records = report.Records };
+            await channel.WriteAsync(message with { Properties = properties }, cancellation);
+            _reported = report.Version;
+        }
+
+        return Message(WorkerMessageKind.Heartbeat, report) with { States = [.. report.States.Select(Shortened)] };
+    }
+
+    private WorkerMessage Message(WorkerMessageKind kind, Report report) =>
+        channel.Message(kind, unit) with { Ownership = report.Held };
 
     private async Task OwnAsync(Lease lease, CancellationToken cancellation)
     {
@@ -109,6 +140,14 @@ internal sealed class UnitRunner(
             await ReportAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await Task.Delay(Heartbeat, time, cancellation);
         }
+    }
+
+    private sealed record Report(
+        Connectors Connectors, Ownership Held, object Version, Dictionary<string, StoredCapture> Records,
+        IReadOnlyList<ConnectorReport> States)
+    {
+        public IReadOnlyDictionary<string, string> PropertiesOf(string connector) =>
+            Connectors.Properties(connector) ?? new Dictionary<string, string>();
     }
 
     private sealed class Lease(string unit, Ownership held, WorkerChannel channel) : IConnectorLease

@@ -20,6 +20,8 @@ internal sealed class WorkerChannel
     /// <summary>The unit of the stored connectors.</summary>
     public const string Stored = "";
 
+    private const int EntriesPerAppend = 100;
+
     private static readonly JsonSerializerOptions Json = new()
     {
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
@@ -30,6 +32,10 @@ internal sealed class WorkerChannel
     private readonly TimeProvider _time;
     private readonly Action<WorkerMessage> _received;
     private readonly ConcurrentDictionary<int, WorkerMessage> _announcements = [];
+
+    /// <summary>Of each node, what its last message says. An idle node still reads, so silence changes nothing.
+    /// </summary>
+    private readonly ConcurrentDictionary<int, bool> _readsEntries = [];
 
     /// <summary>The units of the keys whose last message has a secret that an earlier version did not mask.</summary>
     private readonly ConcurrentDictionary<string, string> _exposed = [];
@@ -50,6 +56,10 @@ internal sealed class WorkerChannel
     public PlacementTopic Service { get; }
 
     public UnitClaims Claims { get; }
+
+    public ConnectorEntries Entries { get; } = new(Json);
+
+    public bool AllReadEntries => _readsEntries.All(node => node.Value);
 
     public Placement Placement => Service.Current;
 
@@ -84,6 +94,7 @@ internal sealed class WorkerChannel
             WrittenAt = _time.GetUtcNow(),
             Address = Address,
             JournalVersion = FrameSeal.RowsVersion,
+            ReadsEntries = true,
         };
 
     /// <summary>Reads what the others have written so far. Only later announcements show that a node is alive.
@@ -102,17 +113,30 @@ internal sealed class WorkerChannel
     public Task UntilAsync(Func<bool> condition, CancellationToken cancellation) =>
         Service.UntilAsync(condition, cancellation);
 
+    /// <summary>Makes these the only entries up to an epoch. The next heartbeat puts them into effect.</summary>
+    /// <exception cref="IOException">The topic is unavailable.</exception>
+    public async Task WriteEntriesAsync(long epoch, IEnumerable<PlainRecord> entries, CancellationToken cancellation)
+    {
+        foreach (var changes in Entries.ChangesTo(epoch, entries).Chunk(EntriesPerAppend))
+            await AppendAsync(changes, cancellation);
+    }
+
     /// <summary>Overwrites the former owners' properties that show secrets, so that compaction removes them.</summary>
     /// <exception cref="IOException">The topic is unavailable.</exception>
     public async Task EraseExposedAsync(string unit, CancellationToken cancellation)
     {
+        foreach (var (key, _) in _exposed.Where(exposed => exposed.Value == unit))
+        {
+            await AppendAsync([new(Encoding.UTF8.GetBytes(key), "{}"u8.ToArray())], cancellation);
+            _exposed.TryRemove(key, out _);
+        }
+    }
+
+    private async Task AppendAsync(PlainRecord[] records, CancellationToken cancellation)
+    {
         try
         {
-            foreach (var (key, _) in _exposed.Where(exposed => exposed.Value == unit))
-            {
-                await _log.AppendAsync([new(Encoding.UTF8.GetBytes(key), "{}"u8.ToArray())], cancellation);
-                _exposed.TryRemove(key, out _);
-            }
+            await _log.AppendAsync(records, cancellation);
         }
         catch (ClusterException refused)
         {
@@ -148,12 +172,17 @@ internal sealed class WorkerChannel
 
     private IEnumerable<PlacementEvent> Read(ReadRecord record)
     {
-        if (Parse(record.Value) is not { Unit: { } unit, Worker: not null } message)
+        if (Entries.TryApply(record) || Parse(record.Value) is not { Unit: { } unit, Worker: not null } message)
             return [];
+        _readsEntries[message.Worker.NodeId] = message.ReadsEntries;
         var isOwners = message.Kind == WorkerMessageKind.Claim
             || message.Ownership?.Epoch >= (OwnershipOf(unit)?.Epoch ?? 0);
         if (isOwners && SourceUnit.NameOf(unit) is null)
-            _reports = _reports.SetItem(unit, (_reports.GetValueOrDefault(unit) ?? new()).After(message));
+        {
+            var whole = message.HasEntries ? Entries.Fill(message) : message;
+            _reports = _reports.SetItem(unit, (_reports.GetValueOrDefault(unit) ?? new()).After(whole));
+        }
+
         if (message.Properties?.Values.SelectMany(all => all).Any(IsExposed) == true)
             _exposed[message.Key()] = unit;
         else if (message.Properties is not null)

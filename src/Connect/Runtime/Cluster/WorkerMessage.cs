@@ -43,6 +43,12 @@ internal sealed record WorkerMessage(WorkerMessageKind Kind, string Unit, Worker
     /// <summary>The latest version of a journal's frames that the writer reads. Release 0.5.0 does not say.</summary>
     public int? JournalVersion { get; init; }
 
+    /// <summary>Whether the writer reads a <see cref="ConnectorEntry"/>. Release 0.6.0 does not.</summary>
+    public bool ReadsEntries { get; init; }
+
+    /// <summary>Whether this heartbeat's report is in the entries. To release 0.6.0 it reports no connector.</summary>
+    public bool HasEntries { get; init; }
+
     public Dictionary<string, List<TaskReport>>? Tasks { get; init; }
 
     /// <summary>The stored sources that the writer runs. Release 0.2.0 has no such list, and takes none.</summary>

@@ -1,3 +1,4 @@
+using System.Text;
 using Millrace.Admin.Connectors;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
@@ -7,7 +8,7 @@ using static Millrace.Integration.Connect.SinkRuntime.SinkRig;
 
 namespace Millrace.Integration.Connect.SinkRuntime;
 
-/// <summary>Two workers in the test's process that share the tasks of a sink.</summary>
+/// <summary>Two workers in the test's process that share the stored connectors.</summary>
 public sealed class SharedTaskTests
 {
     [Fact]
@@ -49,5 +50,53 @@ public sealed class SharedTaskTests
         static bool IsSpread(ClusterConnectors worker) => worker.States is [var report]
             && report.Tasks.Where(task => task.Partitions.Count == 1).Select(task => task.Worker).Order()
                 .SequenceEqual(["w1", "w2"]);
+    }
+
+    [Fact]
+    public async Task NoRecordHoldsAllConnectorsUntilAnEarlierReleaseJoins()
+    {
+        var cancellation = TestContext.Current.CancellationToken;
+        await using var rig = await StartAsync();
+        using var store = new TopicConnectorStore(rig.Broker.BootstrapServers) { CreatesOnRead = true };
+        using var topic = new WorkerTopic(rig.Broker.BootstrapServers, _ => true);
+        await topic.CreateAsync(cancellation);
+        string[] kept = ["alpha", "bravo"];
+        await using var second = Worker(2);
+        await using (var first = Worker(1))
+        {
+            first.Start();
+            foreach (var name in kept.Append("delta"))
+                Assert.Null(await first.PutAsync(name, Properties($"name={name}"), TargetState.Stopped));
+            second.Start();
+            Assert.Null(await second.DeleteAsync("delta", dropSlot: false));
+            Assert.Equal(kept, second.States.Select(state => state.Name));
+            Assert.Null(second.Properties("delta"));
+
+            var before = Records().Count;
+            Assert.Null(await second.PatchAsync("alpha", new Dictionary<string, string?> { ["tasks.max"] = "3" }, []));
+            Assert.Equal("3", second.Properties("alpha")!["tasks.max"]);
+            Assert.DoesNotContain(Records().Skip(before), record => Names(record, "bravo"));
+        }
+
+        // The next owner leaves only its own entries to compaction: a state and a definition of each connector.
+        Assert.Null(await second.TargetAsync("bravo", TargetState.Stopped));
+        Assert.Equal(2 * kept.Length, Records().GroupBy(record => record.Key)
+            .Count(same => same.Key!.StartsWith("Entry/", StringComparison.Ordinal) && same.Last().Value is not null));
+        Assert.DoesNotContain(Records(), record => kept.All(name => Names(record, name)));
+
+        var probe = $$$"""{"Kind":"Probe","Unit":"","Worker":{"NodeId":3,"Process":"{{{Guid.NewGuid()}}}"}}""";
+        await rig.Cluster.Records.ProduceAsync(
+            topic.Name, 0, "Probe/3/"u8.ToArray(), Encoding.UTF8.GetBytes(probe), [], cancellation);
+        Assert.Null(await second.TargetAsync("bravo", TargetState.Stopped));
+        Assert.Equal(["Properties/2/", "Heartbeat/2/"], Records()
+            .Where(record => kept.All(name => Names(record, name))).Select(record => record.Key).Distinct());
+
+        ClusterConnectors Worker(int id) =>
+            new(id, [], rig.Host, new ConfigProviders([], rig.Host.Plugins.Validate), store, topic);
+
+        List<TopicRecord> Records() => TopicReader.Read(rig.Broker.BootstrapServers, [topic.Name]);
+
+        static bool Names(TopicRecord record, string connector) =>
+            record.Value?.Contains(connector, StringComparison.Ordinal) == true;
     }
 }
