@@ -93,7 +93,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within a day"
-          description: "kafka_log_log_size shows which topics use the space."
+          description: "millrace_topic_size_bytes shows which topics use the space."
 
       - alert: MillraceUploadsBehind
         expr: max by (instance, topic) (millrace_remote_upload_lag_seconds) > on (instance) group_left millrace_remote_upload_interval_seconds + 600

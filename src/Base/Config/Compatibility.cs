@@ -21,7 +21,11 @@ public sealed partial record Compatibility
         ["remote.log.shutdown.timeout.ms"] = "5000",
     };
 
-    private static readonly Dictionary<string, string> SettingsOf07 = new() { ["sql.listeners"] = "127.0.0.1:9432" };
+    private static readonly Dictionary<string, string> SettingsOf07 = new()
+    {
+        ["sql.listeners"] = "127.0.0.1:9432",
+        ["metrics.max.partitions"] = "1000",
+    };
 
     private static readonly Dictionary<string, string> NoSettings = [];
 

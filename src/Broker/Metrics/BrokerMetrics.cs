@@ -265,9 +265,9 @@ public static class BrokerMetrics
     public static IReadOnlyList<MetricTable> Tables =>
     [
         Requests, Errors, Clients, Security, Storage, DirectoryMetrics.Directories, Cluster, Brokers, Problems,
-        Members, TopicMetrics.Topics, TopicMetrics.Partitions, TopicMetrics.Leaders, GroupMetrics.Groups,
-        GroupMetrics.States, GroupMetrics.Topics, GroupMetrics.Partitions, TransactionMetrics.States,
-        TransactionMetrics.All, .. TieringMetrics.Tables,
+        Members, TopicMetrics.Topics, TopicMetrics.Partitions, TopicMetrics.Leaders, TopicMetrics.Omitted,
+        GroupMetrics.Groups, GroupMetrics.States, GroupMetrics.Topics, GroupMetrics.Partitions,
+        TransactionMetrics.States, TransactionMetrics.All, .. TieringMetrics.Tables,
     ];
 
     private static double? Limit(IEnumerable<MemoryBudget> budgets) =>

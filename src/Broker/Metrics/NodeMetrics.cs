@@ -6,6 +6,7 @@ using Millrace.Broker.Partitions;
 using Millrace.Broker.Requests;
 using Millrace.Broker.Tiering;
 using Millrace.Core.Audit;
+using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Groups;
 using Millrace.Core.Model;
@@ -89,9 +90,7 @@ internal sealed record NodeMetrics(
             .. BrokerMetrics.Brokers.Read([this]),
             .. BrokerMetrics.Problems.Read(Apis.Problems.Current.GroupBy(it => (it.Kind, it.Severity))),
             .. BrokerMetrics.Members.Read(Apis.Problems.Member is { Version: not null } member ? [member] : []),
-            .. TopicMetrics.Topics.Read(topics.Topics),
-            .. TopicMetrics.Partitions.Read(topics.Open),
-            .. TopicMetrics.Leaders.Read(topics.Open),
+            .. TopicMetrics.Read(topics, Apis.Settings[BrokerConfigs.MetricsMaxPartitions]),
             .. GroupMetrics.Groups.Read(groups),
             .. GroupMetrics.States.Read(groups),
             .. GroupMetrics.Topics.Read(lags.GroupBy(lag => (lag.GroupId, lag.Partition.Topic))),

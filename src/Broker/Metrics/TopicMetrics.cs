@@ -11,6 +11,10 @@ internal static class TopicMetrics
     {
         { Gauge, "kafka_topic_partitions", "Partitions of the topic.", it => it.PartitionCount },
         {
+            Gauge, "millrace_topic_size_bytes", "Size of the topic's logs on this node, excluding indexes.",
+            it => Open(it).Sum(partition => partition.Log.SizeInBytes)
+        },
+        {
             Counter, "kafka_server_brokertopicmetrics_messagesin_total",
             "Records appended since startup, including transaction markers.",
             it => Open(it).Sum(partition => partition.Log.AppendedRecords)
@@ -67,6 +71,30 @@ internal static class TopicMetrics
             "On the leader: the records that the slowest follower has not flushed.", it => it.FollowerLag
         },
     };
+
+    public static readonly MetricTable<int> Omitted = new("Partitions, in total")
+    {
+        {
+            Gauge, "millrace_metrics_omitted_partitions",
+            "Partitions whose own metrics are left out because of metrics.max.partitions.", count => count
+        },
+    };
+
+    /// <param name="maxPartitions">The value of metrics.max.partitions.</param>
+    public static IEnumerable<MetricFamily> Read(LocalReplicas replicas, int maxPartitions)
+    {
+        List<Partition> open = [.. replicas.Open];
+        var isOverLimit = maxPartitions >= 0 && open.Count > maxPartitions;
+        var shown = isOverLimit ? [.. open.Where(NeedsAttention).Take(maxPartitions)] : open;
+        return
+        [
+            .. Topics.Read(replicas.Topics), .. Partitions.Read(shown), .. Leaders.Read(shown),
+            .. Omitted.Read([open.Count - shown.Count]),
+        ];
+    }
+
+    private static bool NeedsAttention(Partition partition) =>
+        partition.Image.IsUnderReplicated || partition.LastStableOffset < partition.HighWatermark;
 
     private static IEnumerable<Partition> Open(HostedTopic topic) => topic.Partitions.Where(it => it.IsOpen);
 }

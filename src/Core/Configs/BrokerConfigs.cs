@@ -40,6 +40,9 @@ internal static class BrokerConfigs
     public static readonly StringSetting LoggingFormat = new(Own, "logging.format", "text",
         "The log format: text, or json (one object per line, with the message's values as fields).",
         Among("text", "json"));
+    public static readonly IntSetting MetricsMaxPartitions = new(Own, "metrics.max.partitions", -1,
+        "A node with more open logs than this exports a partition's own metrics only while it is under-replicated or "
+        + "has an open transaction. -1 means no limit. The default is 1000 with compatibility=0.7.", AtLeast(-1));
     public static readonly StringSetting CompatibleRelease = new(Own, Compatibility.Setting, Compatibility.Current.Name,
         "Selects the defaults of a release. current means 0.6 in every release, and 0.7 has the best defaults. An "
         + $"object keeps those with which it was created. Commands read the variable {Compatibility.Variable} too.",

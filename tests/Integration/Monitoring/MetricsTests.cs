@@ -40,6 +40,33 @@ public sealed class MetricsTests
     }
 
     [Fact]
+    public async Task BeyondTheLimitOnlyPartitionsThatNeedAttentionHaveTheirOwnMetrics()
+    {
+        const string Offsets = "kafka_topic_partition_current_offset{";
+        await using var server = await MillraceServer.Start("--set", "metrics.max.partitions=1");
+        await Produce(server, DateTime.UtcNow);
+        var below = await Scrape.Of(server);
+        using var producer = new ProducerBuilder<Null, string>(new ProducerConfig
+        {
+            BootstrapServers = server.Bootstrap, TransactionalId = "t",
+        }).Build();
+        producer.InitTransactions(WaitTimeout);
+        producer.BeginTransaction();
+        await producer.ProduceAsync("open", new() { Value = "tea" }, TestContext.Current.CancellationToken);
+
+        var beyond = await Scrape.Of(server);
+
+        Assert.Equal(0, below["millrace_metrics_omitted_partitions"]);
+        Assert.True(beyond["millrace_metrics_omitted_partitions"] > 0);
+        Assert.Equal(
+            [$$"""{{Offsets}}topic="open",partition="0"} 1"""],
+            beyond.Text.Split('\n').Where(line => line.StartsWith(Offsets, StringComparison.Ordinal)));
+        Assert.Equal(
+            below[$$"""kafka_log_log_size{topic="{{Topic}}",partition="0"}"""],
+            beyond[$$"""millrace_topic_size_bytes{topic="{{Topic}}"}"""]);
+    }
+
+    [Fact]
     public async Task TransactionMarkersAreLagButNotUnreadRecords()
     {
         var cancellation = TestContext.Current.CancellationToken;
