@@ -70,8 +70,11 @@ internal enum FollowState
     /// <summary>The whole log is on stable storage, so its end may be reported.</summary>
     Ready,
 
-    /// <summary>The log is being flushed, opened or truncated.</summary>
+    /// <summary>The log is being flushed or truncated.</summary>
     Busy,
+
+    /// <summary>The log waits to be opened, as all do after a start.</summary>
+    Opening,
 
     /// <summary>The partition waits after an error, or for the throttle.</summary>
     Delayed,

@@ -18,6 +18,14 @@ internal sealed class IsrProposals(
 {
     private const int MaxPartitions = 2000;
 
+    /// <summary>
+    /// A request with this many partitions shows that a node is returning. Each change of the metadata costs every node
+    /// time for all its replicas, so the next proposals gather for a while.
+    /// </summary>
+    private const int ManyPartitions = 32;
+
+    private const int GatherMs = 250;
+
     private readonly Lock _gate = new();
     private readonly Queue<Partition> _queue = new();
     private readonly HashSet<Partition> _queued = [];
@@ -86,7 +94,10 @@ internal sealed class IsrProposals(
 
     private void OnResponse(AlterPartitionResponse response, Dictionary<(Uuid, int), (Partition, IsrProposal)> sent)
     {
-        loop.Post(Send);
+        if (sent.Count is >= ManyPartitions and < MaxPartitions)
+            loop.Schedule(loop.Steady + GatherMs, Send);
+        else
+            loop.Post(Send);
         foreach (var topic in response.Topics)
         {
             foreach (var result in topic.Partitions)

@@ -13,7 +13,7 @@ namespace Millrace.Broker.Replication;
 /// 1. One request is outstanding at a time.
 /// 2. A request has only partitions whose whole log is on stable storage.
 /// 3. A slow partition delays the others by at most <see cref="HoldMs"/>; it then leaves the session until it is ready.
-/// 4. The leader may keep a request only as long as no partition can become ready here.
+/// 4. The leader may keep a request only as long as no partition can become ready here, unless many are opening.
 /// </summary>
 internal sealed partial class ReplicaFetcher
 {
@@ -22,6 +22,14 @@ internal sealed partial class ReplicaFetcher
 
     /// <summary>The wait at the leader while disk work here may finish at any moment.</summary>
     private const int ShortWaitMs = 5;
+
+    /// <summary>
+    /// More logs than this take long to open, so no round waits for them, and they join the session in groups. Each
+    /// request costs the leader time for every partition of the session.
+    /// </summary>
+    private const int FewOpening = 64;
+
+    private const int OpeningWaitMs = 200;
 
     private const int FirstBackoffMs = 10;
     private const int ThrottledMs = 100;
@@ -93,8 +101,11 @@ internal sealed partial class ReplicaFetcher
         }
 
         SaveStarts();
-        var isBusy = _counts[(int)FollowState.Busy] > 0;
+        var opening = _counts[(int)FollowState.Opening];
+        var isBusy = _counts[(int)FollowState.Busy] > 0 || opening is > 0 and <= FewOpening;
         var retryAt = _delayed.TryPeek(out _, out var next) ? next : Instant.Never;
+        if (opening > FewOpening && now + OpeningWaitMs < retryAt)
+            retryAt = now + OpeningWaitMs;
         if (_counts[(int)FollowState.Ready] == 0)
             WakeAt(retryAt);
         else if (isBusy && now < _holdUntil)
@@ -177,7 +188,7 @@ internal sealed partial class ReplicaFetcher
         }
         else if (log is null && !replica.IsUnused)
         {
-            SetState(partition, FollowState.Busy);
+            SetState(partition, FollowState.Opening);
             _setup.DiskWork.Open(partition);
         }
         else if (log is not null && log.LostFrom != Offset.None && CheckLeader(partition) != LeaderCopy.Damaged)
@@ -204,7 +215,7 @@ internal sealed partial class ReplicaFetcher
 
     private void Resume(FollowedPartition partition)
     {
-        if (partition.State != FollowState.Busy)
+        if (partition.State is not (FollowState.Busy or FollowState.Opening))
             return;
         Prepare(partition);
         Continue();

@@ -24,6 +24,9 @@ internal sealed class Recovery(
 {
     private readonly List<Segment> _segments = [];
 
+    /// <summary>The files that remain after the leftovers are deleted. Listing is most of a small log's cost.</summary>
+    private IReadOnlyList<string> _names = [];
+
     /// <summary>
     /// The end offset of the log as found on disk. Offsets from there to the recovery point are lost.
     /// </summary>
@@ -58,17 +61,17 @@ internal sealed class Recovery(
         StartsRemotely = lacksStart && disk.Exists($"{directory}/{PartitionLog.TieringMarker}");
         if (opening.IsStartKnown && lacksStart && !StartsRemotely)
         {
-            if (!disk.List(directory).Any(MarksDroppedStart))
+            if (!_names.Any(MarksDroppedStart))
                 ReportLostStart(bases[0]);
         }
         else
         {
-            foreach (string name in disk.List(directory).Where(MarksDroppedStart))
+            foreach (string name in _names.Where(MarksDroppedStart))
                 disk.Delete($"{directory}/{name}");
         }
 
         Offset trusted = TrustedOffset();
-        var names = disk.List(directory).ToHashSet();
+        var names = _names.ToHashSet();
         for (int i = 0; i < bases.Length; i++)
         {
             Segment segment = NewSegment(bases[i]);
@@ -127,7 +130,8 @@ internal sealed class Recovery(
     {
         long end = segments[^1].NextOffset.Value;
         long loaded = segments[0].BaseOffset.Value;
-        foreach (long offset in NumbersOf(disk, directory, ".snapshot").OrderDescending())
+        var snapshots = new Stack<long>(NumbersOf(disk, directory, ".snapshot").Order());
+        while (snapshots.TryPop(out long offset))
         {
             string path = SnapshotPath(directory, new Offset(offset));
             if (offset <= end && ProducerSnapshot.TryDecode(DiskFiles.ReadAll(disk, path), producers))
@@ -142,7 +146,7 @@ internal sealed class Recovery(
         }
 
         bool isNewest = true; // the newest of the older snapshots is kept if valid: see TrustedOffset
-        foreach (long older in NumbersOf(disk, directory, ".snapshot").OrderDescending().Skip(1))
+        foreach (long older in snapshots)
         {
             string path = SnapshotPath(directory, new Offset(older));
             if (segments.All(segment => segment.BaseOffset.Value != older)
@@ -282,7 +286,7 @@ internal sealed class Recovery(
     {
         if (opening.CleanlyClosed)
             return new Offset(long.MaxValue);
-        long newest = NumbersOf(disk, directory, ".snapshot")
+        long newest = NumbersOf(_names, ".snapshot")
             .Where(offset => offset < opening.RecoveryPoint.Value)
             .DefaultIfEmpty(0)
             .Aggregate(Math.Max); // Enumerable.Max() would be JIT-compiled at every startup
@@ -511,23 +515,29 @@ internal sealed class Recovery(
         int first = Math.Max(Array.FindLastIndex(bases, at => at <= opening.LogStartOffset.Value), 0);
         foreach (long below in bases[..first])
             NewSegment(below).DeleteFiles(keepsSnapshot: true); // it may be the newest that survives
+        if (first > 0)
+            _names = disk.List(directory);
         return bases[first..];
     }
 
     private long[] FindSegments()
     {
         SwapFiles.Finish(disk, directory);
+        List<string> kept = [];
         foreach (string name in disk.List(directory))
         {
             if (name.EndsWith(".tmp", StringComparison.Ordinal)
                 || (name.EndsWith(".deleted", StringComparison.Ordinal) && !MarksDroppedStart(name)))
                 disk.Delete($"{directory}/{name}");
+            else
+                kept.Add(name);
         }
 
-        long[] bases = [.. NumbersOf(disk, directory, ".log").Order()];
+        _names = kept;
+        long[] bases = [.. NumbersOf(kept, ".log").Order()];
         foreach (string suffix in (string[])[".index", ".timeindex", ".txnindex"])
         {
-            foreach (long orphan in NumbersOf(disk, directory, suffix).Except(bases))
+            foreach (long orphan in NumbersOf(kept, suffix).Except(bases))
                 disk.Delete($"{directory}/{orphan:D20}{suffix}");
         }
 
@@ -535,7 +545,10 @@ internal sealed class Recovery(
     }
 
     public static IEnumerable<long> NumbersOf(IDisk disk, string directory, string suffix) =>
-        disk.List(directory)
+        NumbersOf(disk.List(directory), suffix);
+
+    private static IEnumerable<long> NumbersOf(IEnumerable<string> names, string suffix) =>
+        names
             .Where(name => name.EndsWith(suffix, StringComparison.Ordinal))
             .Select(name => long.TryParse(
                 name.AsSpan(0, name.Length - suffix.Length), NumberStyles.None, CultureInfo.InvariantCulture,
