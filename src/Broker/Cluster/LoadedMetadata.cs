@@ -14,7 +14,7 @@ internal sealed class LoadedMetadata
 {
     private const int MaxDecompressedBytes = 1 << 28;
 
-    public List<IMessage> Records { get; } = [];
+    public List<IMessage> Records { get; private set; } = [];
 
     /// <summary>0 if the voters are configured statically; 1 if they are stored in the log (KIP-853).</summary>
     public short KRaftVersion { get; private set; }
@@ -25,6 +25,14 @@ internal sealed class LoadedMetadata
 
     /// <summary>Whether a snapshot footer was read.</summary>
     public bool IsWhole { get; private set; }
+
+    /// <summary>Returns the records and forgets them, because they take several times the memory of their image.
+    /// </summary>
+    public List<IMessage> TakeRecords()
+    {
+        (var records, Records) = (Records, []);
+        return records;
+    }
 
     /// <summary>Adds a batch. Returns false if its checksum or its records are invalid.</summary>
     /// <exception cref="UnknownRecordException">A newer version wrote the batch.</exception>

@@ -20,6 +20,9 @@ internal sealed record MetadataLogOptions(int NodeId)
     /// <summary>metadata.log.max.record.bytes.between.snapshots</summary>
     public long BytesBetweenSnapshots { get; init; } = 20_971_520;
 
+    /// <summary>False if the caller has the image already, so that the snapshot's records are only checked.</summary>
+    public bool KeepsRecords { get; init; } = true;
+
     /// <summary>Makes a file read-only, given its path in the data directory.</summary>
     public Action<string> MakeReadOnly { get; init; } = _ => { };
 
@@ -57,7 +60,6 @@ internal sealed class MetadataFiles : IDisposable
     private long _bytesSinceSnapshot;
     private Segment? _reservedIn;
     private long _reservedTo;
-    private List<IMessage> _loaded;
 
     private MetadataFiles(IDisk disk, MetadataLogOptions options, PartitionLog log, LoadedMetadata loaded)
     {
@@ -65,7 +67,6 @@ internal sealed class MetadataFiles : IDisposable
         _options = options;
         _log = log;
         _quorum = loaded;
-        _loaded = loaded.Records;
     }
 
     public LeaderEpoch LeaderEpoch => _epoch;
@@ -142,7 +143,7 @@ internal sealed class MetadataFiles : IDisposable
     private static MetadataFiles Read(IDisk disk, MetadataLogOptions options, Instant now, Action<MetadataFiles> begin)
     {
         var snapshots = MetadataSnapshot.Find(disk);
-        var loaded = NewestValid(disk, snapshots, options.Log, out var snapshot);
+        var loaded = NewestValid(disk, snapshots, options, out var snapshot);
         var log = OpenLog(disk, options, snapshot?.EndOffset ?? Offset.Zero, now);
         try
         {
@@ -169,12 +170,8 @@ internal sealed class MetadataFiles : IDisposable
         }
     }
 
-    public IEnumerable<IMessage> ReadAll()
-    {
-        var records = _loaded;
-        _loaded = [];
-        return records;
-    }
+    /// <summary>The records that were read at the opening. Only the first call returns them.</summary>
+    public IEnumerable<IMessage> ReadAll() => _quorum.TakeRecords();
 
     public bool TryAppend(IReadOnlyList<IMessage> records, Instant now, bool isUrgent)
     {
@@ -258,17 +255,17 @@ internal sealed class MetadataFiles : IDisposable
     }
 
     private static LoadedMetadata NewestValid(
-        IDisk disk, List<SnapshotId> snapshots, Action<Notice> log, out SnapshotId? found)
+        IDisk disk, List<SnapshotId> snapshots, MetadataLogOptions options, out SnapshotId? found)
     {
         foreach (var id in snapshots.AsEnumerable().Reverse())
         {
-            if (MetadataSnapshot.TryRead(disk, id) is { } loaded)
+            if (MetadataSnapshot.TryParse(DiskFiles.ReadAll(disk, id.Path), options.KeepsRecords) is { } loaded)
             {
                 found = id;
                 return loaded;
             }
 
-            log($"The metadata snapshot {id.Path.As("id_path")} is damaged; using the previous one.");
+            options.Log($"The metadata snapshot {id.Path.As("id_path")} is damaged; using the previous one.");
         }
 
         found = null;

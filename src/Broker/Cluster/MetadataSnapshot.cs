@@ -1,4 +1,5 @@
 using System.Globalization;
+using Millrace.Base;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
 using Millrace.Protocol.Messages;
@@ -48,9 +49,7 @@ internal static class MetadataSnapshot
     private const int RecordsPerBatch = 1000;
 
     /// <summary>Reads a snapshot. Returns null if the file is incomplete or corrupt.</summary>
-    public static LoadedMetadata? TryRead(IDisk disk, SnapshotId id) => TryParse(DiskFiles.ReadAll(disk, id.Path));
-
-    public static LoadedMetadata? TryParse(byte[] bytes)
+    public static LoadedMetadata? TryParse(byte[] bytes, bool keepsRecords = true)
     {
         var loaded = new LoadedMetadata();
         var batches = RecordBatch.Enumerate(bytes);
@@ -58,9 +57,28 @@ internal static class MetadataSnapshot
         {
             if (!loaded.TryAdd(batches.Current))
                 return null;
+            if (!keepsRecords)
+                loaded.Records.Clear();
         }
 
         return loaded.IsWhole && batches.Rest.IsEmpty ? loaded : null;
+    }
+
+    public static bool IsValid(byte[] bytes) => TryParse(bytes, keepsRecords: false) is not null;
+
+    /// <summary>Parses a valid snapshot one batch at a time, so that its records are never all in memory.</summary>
+    public static IEnumerable<IMessage> Records(byte[] bytes)
+    {
+        var loaded = new LoadedMetadata();
+        for (var position = 0; position < bytes.Length;)
+        {
+            RecordBatch.TryRead(bytes.AsSpan(position), out var batch);
+            position += batch.SizeInBytes;
+            var isValid = loaded.TryAdd(batch);
+            Invariant.That(isValid);
+            foreach (var record in loaded.TakeRecords())
+                yield return record;
+        }
     }
 
     /// <summary>Returns the bytes of a snapshot's file.</summary>

@@ -126,7 +126,7 @@ internal sealed class MetadataCopy : IDisposable
         try
         {
             var file = DiskFiles.ReadAll(_disk, id.Path);
-            return MetadataSnapshot.TryParse(file) is null ? null : file;
+            return MetadataSnapshot.IsValid(file) ? file : null;
         }
         catch (IOException)
         {
@@ -141,9 +141,7 @@ internal sealed class MetadataCopy : IDisposable
         _files?.Dispose();
         _files = null;
         MetadataFiles.DeleteAllBut(_disk, keep);
-        var files = MetadataFiles.OpenCopy(_disk, _options, _clock.Now);
-        files.ReadAll();
-        _files = files;
+        _files = MetadataFiles.OpenCopy(_disk, _options with { KeepsRecords = false }, _clock.Now);
     }
 
     private void Try(Action write)

@@ -24,7 +24,6 @@ internal interface IQuorumObserver
 internal sealed class QuorumFollower(
     QuorumSession store, ClusterRecord cluster, MetadataCopy copy, ClusterSettings settings, IQuorumObserver observer)
 {
-    private const int BatchesPerRead = 500;
     private const int ReadIntervalMs = 250;
 
     private IDisposable? _watch;
@@ -207,7 +206,7 @@ internal sealed class QuorumFollower(
             return;
         }
 
-        store.Read(QuorumKeys.Batch(from), QuorumKeys.After(QuorumKeys.Log), BatchesPerRead, range =>
+        store.ReadLog(QuorumKeys.Batch(from), range =>
         {
             Apply(range?.Entries ?? []);
             Fetched(from);

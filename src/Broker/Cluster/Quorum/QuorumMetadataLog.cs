@@ -103,11 +103,11 @@ internal sealed class QuorumMetadataLog(
 
     void IQuorumObserver.OnSnapshot(SnapshotId id, byte[] file)
     {
-        var loaded = MetadataSnapshot.TryParse(file)
-            ?? throw new FormatException($"the snapshot at offset {id.EndOffset} is damaged");
+        if (!MetadataSnapshot.IsValid(file))
+            throw new FormatException($"the snapshot at offset {id.EndOffset} is damaged");
         _append?.Outcome ??= AppendOutcome.Unknown;
         writer.Install(id, file);
-        _feed!.OnSnapshot(loaded.Records);
+        _feed!.OnSnapshot(MetadataSnapshot.Records(file));
     }
 
     public void OnProgress()

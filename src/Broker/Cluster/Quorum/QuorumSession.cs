@@ -20,8 +20,10 @@ internal sealed class QuorumSession(ILoop loop, IQuorumStore store)
     public const int QuickRetryMs = 100;
 
     private const int MaxStateKeys = 1000;
+    private const int MaxBatchesPerPage = 500;
 
     private volatile string? _failure;
+    private int _batchesPerPage = MaxBatchesPerPage;
 
     public IClock Clock => loop;
 
@@ -37,6 +39,18 @@ internal sealed class QuorumSession(ILoop loop, IQuorumStore store)
 
     public void ReadState(Action<StoreRange?> done) =>
         Read(QuorumKeys.State, QuorumKeys.After(QuorumKeys.State), MaxStateKeys, done);
+
+    /// <summary>
+    /// Reads the next batches of the log. The store limits a response only by its entries, and many large batches would
+    /// never arrive within its timeout, so pages shrink after a failure.
+    /// </summary>
+    public void ReadLog(string from, Action<StoreRange?> done) =>
+        Read(from, QuorumKeys.After(QuorumKeys.Log), _batchesPerPage, page =>
+        {
+            var wanted = page is null ? _batchesPerPage / 8 : _batchesPerPage + 1 + (_batchesPerPage / 4);
+            _batchesPerPage = Math.Clamp(wanted, 1, MaxBatchesPerPage);
+            done(page);
+        });
 
     public void Write(StoreWrite write, Action<WriteOutcome> done) =>
         store.Write(write, outcome => Post(() => done(outcome)));

@@ -12,8 +12,6 @@ namespace Millrace.Broker.Cluster.Quorum;
 /// </summary>
 internal sealed class StoreHistory
 {
-    private const int BatchesPerRead = 500;
-
     private readonly SortedSet<int> _served = [];
     private bool _hasChanges;
     private bool _hasCommonBatch;
@@ -66,7 +64,7 @@ internal sealed class StoreHistory
         var history = new StoreHistory();
         ReadFrom(QuorumKeys.Log);
 
-        void ReadFrom(string key) => store.Read(key, QuorumKeys.After(QuorumKeys.Log), BatchesPerRead, range =>
+        void ReadFrom(string key) => store.ReadLog(key, range =>
         {
             foreach (var entry in range?.Entries ?? [])
                 history.Add(entry.Value, copy);

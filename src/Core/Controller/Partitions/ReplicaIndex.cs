@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 
@@ -6,13 +5,13 @@ namespace Millrace.Core.Controller.Partitions;
 
 /// <summary>
 /// The partitions of each broker, so that failing over a broker does not visit the whole cluster. It follows the image
-/// by comparing the topics that records have named since the last use.
+/// by indexing again the topics that records have named since the last use. A new controller indexes all topics before
+/// it can show that it is alive, so the work for one replica is only an append to a list.
 /// </summary>
 internal sealed class ReplicaIndex
 {
     private readonly Dictionary<int, Hosted> _brokers = [];
     private readonly HashSet<Uuid> _stale = [];
-    private TopicsImage _indexed = TopicsImage.Empty;
 
     public ReplicaIndex(TopicsImage topics) => _stale.UnionWith(topics.NamesById.Keys);
 
@@ -35,59 +34,81 @@ internal sealed class ReplicaIndex
     {
         foreach (var id in _stale)
         {
-            var before = _indexed.Find(id)?.Partitions ?? [];
-            var after = topics.Find(id)?.Partitions ?? [];
-            for (var i = 0; i < Math.Max(before.Length, after.Length); i++)
-                Move((id.High, id.Low, i), ReplicasAt(before, i), ReplicasAt(after, i));
+            foreach (var hosted in _brokers.Values)
+                hosted.Remove(id);
+            foreach (var (broker, share) in SharesOf(topics.Find(id)))
+            {
+                if (!_brokers.TryGetValue(broker, out var hosted))
+                    _brokers[broker] = hosted = new Hosted();
+                hosted.Add(id, share);
+            }
         }
 
         _stale.Clear();
-        _indexed = topics;
     }
 
     /// <summary>The partitions that have a replica on the broker, topic by topic.</summary>
     public IEnumerable<(TopicImage Topic, int Index)> Of(int broker, TopicsImage topics)
     {
-        TopicImage? topic = null;
-        foreach (var (high, low, index) in _brokers.GetValueOrDefault(broker)?.Partitions ?? [])
+        foreach (var ((high, low), share) in _brokers.GetValueOrDefault(broker)?.Topics ?? [])
         {
-            var id = new Uuid(high, low);
-            if (topic?.Id != id)
-                topic = topics.Find(id)!;
-            yield return (topic, index);
+            var topic = topics.Find(new Uuid(high, low))!;
+            foreach (var index in share.Partitions)
+                yield return (topic, index);
         }
     }
 
     /// <summary>How many replicas the broker has, and of how many partitions it is the preferred leader.</summary>
     public (int Replicas, int Preferred) Load(int broker) =>
-        _brokers.TryGetValue(broker, out var hosted) ? (hosted.Partitions.Count, hosted.Preferred) : (0, 0);
+        _brokers.TryGetValue(broker, out var hosted) ? (hosted.Replicas, hosted.Preferred) : (0, 0);
 
-    private static ImmutableArray<int> ReplicasAt(ImmutableArray<PartitionImage> partitions, int index) =>
-        index < partitions.Length ? partitions[index].Replicas : [];
-
-    private void Move((ulong, ulong, int) partition, ImmutableArray<int> from, ImmutableArray<int> to)
+    private static Dictionary<int, Share> SharesOf(TopicImage? topic)
     {
-        if (from == to)
-            return;
-        foreach (var broker in from)
+        Dictionary<int, Share> shares = [];
+        for (var index = 0; index < topic?.Partitions.Length; index++)
         {
-            _brokers[broker].Partitions.Remove(partition);
-            _brokers[broker].Preferred -= broker == from[0] ? 1 : 0;
+            var replicas = topic.Partitions[index].Replicas;
+            foreach (var broker in replicas)
+            {
+                if (!shares.TryGetValue(broker, out var share))
+                    shares[broker] = share = new Share();
+                share.Partitions.Add(index);
+                share.Preferred += broker == replicas[0] ? 1 : 0;
+            }
         }
 
-        foreach (var broker in to)
-        {
-            if (!_brokers.TryGetValue(broker, out var hosted))
-                _brokers[broker] = hosted = new Hosted();
-            hosted.Partitions.Add(partition);
-            hosted.Preferred += broker == to[0] ? 1 : 0;
-        }
+        return shares;
+    }
+
+    /// <summary>One broker's replicas of one topic.</summary>
+    private sealed class Share
+    {
+        public List<int> Partitions { get; } = [];
+
+        public int Preferred { get; set; }
     }
 
     private sealed class Hosted
     {
-        public SortedSet<(ulong TopicHigh, ulong TopicLow, int Index)> Partitions { get; } = [];
+        public SortedDictionary<(ulong High, ulong Low), Share> Topics { get; } = [];
 
-        public int Preferred { get; set; }
+        public int Replicas { get; private set; }
+
+        public int Preferred { get; private set; }
+
+        public void Add(Uuid topic, Share share)
+        {
+            Topics.Add((topic.High, topic.Low), share);
+            Replicas += share.Partitions.Count;
+            Preferred += share.Preferred;
+        }
+
+        public void Remove(Uuid topic)
+        {
+            if (!Topics.Remove((topic.High, topic.Low), out var share))
+                return;
+            Replicas -= share.Partitions.Count;
+            Preferred -= share.Preferred;
+        }
     }
 }

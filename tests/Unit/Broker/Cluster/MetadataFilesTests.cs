@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Millrace.Broker.Cluster;
 using Millrace.Core.Controller;
@@ -32,6 +33,20 @@ public sealed class MetadataFilesTests
         Assert.Equal(6, levels.Count);
         Assert.True(_disk.Exists($"{Folder}/00000000000000000000-0000000000.checkpoint"));
         Assert.Contains("topic_id: AAAAAAAAAAAAAAAAAAAAAQ", Text("partition.metadata"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void RecordsThatWereReadDoNotStayInMemory()
+    {
+        using var log = Open(_disk);
+
+        var record = FirstRecord(log);
+        GC.Collect();
+
+        Assert.False(record.IsAlive);
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        static WeakReference FirstRecord(MetadataFiles files) => new(files.ReadAll().First());
     }
 
     [Fact]

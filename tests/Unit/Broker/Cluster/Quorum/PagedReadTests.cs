@@ -5,7 +5,7 @@ using Millrace.Shared.Simulated;
 
 namespace Millrace.Unit.Broker.Cluster.Quorum;
 
-public sealed class SnapshotDownloadTests
+public sealed class PagedReadTests
 {
     private const int PageBytes = SnapshotDownload.PiecesPerPage * QuorumSession.MaxValueBytes;
 
@@ -14,7 +14,7 @@ public sealed class SnapshotDownloadTests
     private readonly QuorumSession _session;
     private readonly byte[] _file = new byte[(5 * PageBytes) + 100];
 
-    public SnapshotDownloadTests()
+    public PagedReadTests()
     {
         // Each request and each response takes a millisecond.
         _store = new SimQuorum((delayMs, work) => _loop.Schedule(_loop.Steady + delayMs, work), _ => 1);
@@ -44,6 +44,26 @@ public sealed class SnapshotDownloadTests
         Upload("2");
 
         Assert.Null(Continue(download));
+    }
+
+    [Fact]
+    public void ALogWhoseFirstPageIsTooLargeArrivesInSmallerOnes()
+    {
+        const int BatchBytes = 1000;
+        const int MaxResponseBytes = 10 * BatchBytes;
+        var keys = Enumerable.Range(0, 100).Select(offset => QuorumKeys.Batch(new Offset(offset))).ToList();
+        _store.Restore(keys.Select(key => new StoreEntry(key, new byte[BatchBytes])));
+        List<string> read = [];
+
+        for (var attempt = 0; attempt < keys.Count && read.Count < keys.Count; attempt++)
+        {
+            var before = _store.Traffic.Delivered;
+            _store.Reaches = _ => _store.Traffic.Delivered - before <= MaxResponseBytes;
+            var page = Await<StoreRange>(done => _session.ReadLog(keys[read.Count], done));
+            read.AddRange(page?.Entries.Select(entry => entry.Key) ?? []);
+        }
+
+        Assert.Equal(keys, read);
     }
 
     private SnapshotRecord Upload(string name)
