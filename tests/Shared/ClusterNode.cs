@@ -35,6 +35,9 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <summary>A command, such as nsenter, that replaces itself with the program.</summary>
     public string[] Launcher { get; set; } = [];
 
+    /// <summary>Starts Kafka in place of the program. Like a launcher, it must replace itself.</summary>
+    public string[]? PeerCommand { get; set; }
+
     public bool IsRunning { get; private set; }
 
     /// <summary>The process that runs, or ran last.</summary>
@@ -62,14 +65,15 @@ internal sealed class ClusterNode : IAsyncDisposable
     {
         (IsRunning, _former) = (true, AllErrors);
         await DisposeAsync();
-        string[] command = [.. Launcher, Program, "server", "--config", await WriteSettings(), "--http", Http];
+        var command = PeerCommand
+            ?? [.. Launcher, Program, "server", "--config", await WriteSettings(), "--http", Http];
         _process = ChildProcess.Start(command[0], [.. command[1..], .. Arguments]);
         using var deadline = ChildProcess.Deadline();
         try
         {
             if (await _process.Output.ReadLineAsync(deadline.Token) is { } line)
             {
-                Assert.StartsWith("ready ", line, StringComparison.Ordinal);
+                Assert.Equal("ready", line.Split(' ')[0]);
                 return true;
             }
         }

@@ -29,6 +29,9 @@ internal sealed record MetadataLogOptions(int NodeId)
     public required Action<Notice> Log { get; init; }
 }
 
+/// <param name="Encode">Returns the file's bytes. It may run on any thread.</param>
+internal sealed record DueSnapshot(MetadataFiles Files, SnapshotId Id, Func<byte[]> Encode);
+
 /// <summary>
 /// The files of the metadata log: <c>__cluster_metadata-0</c> in the data directory, with its snapshots, in Kafka's
 /// KRaft format (KIP-595, KIP-630). Written by one loop at a time.
@@ -216,13 +219,28 @@ internal sealed class MetadataFiles : IDisposable
 
     public void SnapshotIfDue(ClusterImage image, Instant now)
     {
+        if (TakeDueSnapshot(image, now) is { } due)
+            Store(due.Id, due.Encode(), now);
+    }
+
+    /// <summary>Returns null unless the log has grown enough since the last one was taken.</summary>
+    /// <param name="image">The image at the log's end.</param>
+    public DueSnapshot? TakeDueSnapshot(ClusterImage image, Instant now)
+    {
         if (_bytesSinceSnapshot < _options.BytesBetweenSnapshots)
-            return;
+            return null;
         _bytesSinceSnapshot = 0;
+        var id = new SnapshotId(_log.LogEndOffset, _epoch);
+        return new DueSnapshot(this, id, () => MetadataSnapshot.Encode(id, image.Records(), _quorum, now));
+    }
+
+    /// <summary>Writes a snapshot, which the log may have passed meanwhile, and deletes what it makes obsolete.
+    /// </summary>
+    public void Store(SnapshotId id, byte[] snapshot, Instant now)
+    {
         try
         {
-            var id = new SnapshotId(_log.LogEndOffset, _epoch);
-            MetadataSnapshot.Write(_disk, id, image.Records(), _quorum, now);
+            MetadataSnapshot.Write(_disk, id, snapshot);
             _options.MakeReadOnly(id.Path);
             NewestSnapshot = id;
             _log.Roll(now);

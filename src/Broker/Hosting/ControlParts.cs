@@ -59,7 +59,7 @@ internal sealed class ControlParts : IDisposable
             var membership = Membership.Read(disk);
             var copy = new MetadataCopy(disk, options, loop, isReplaceable: membership is not null);
             _quorum = (membership, copy, new QuorumSession(loop, machine.Cluster!.Store));
-            _copyWriter = new CopyWriter(copy, machine.Background);
+            _copyWriter = new CopyWriter(copy, machine.Background, machine.Cleaner);
             _log = new QuorumMetadataLog(_quorum.Value.Session, copy, _copyWriter, cluster);
             Recovery = new RecoveryRequests(
                 _quorum.Value.Session, cluster, disk, copy,

@@ -9,7 +9,8 @@ namespace Millrace.Clients.Quick;
 /// <summary>
 /// Real clients run seeded sequences without pauses, on Millrace and on Kafka. A wrong result is a fault, and so is an
 /// error that Kafka does not give for the same kind of step. MILLRACE_SEED is the first seed, and MILLRACE_SEEDS their
-/// number. All seeds share one JVM and one broker of each product, and run several at a time.
+/// number. MILLRACE_REPEATS runs each seed that often, and MILLRACE_ALONE=1 leaves out Kafka and its excuses. All seeds
+/// share one JVM and one broker of each product, and run several at a time.
 /// </summary>
 public sealed class QuickClientTests(ITestOutputHelper output)
 {
@@ -96,12 +97,15 @@ public sealed class QuickClientTests(ITestOutputHelper output)
         var isLong = Environment.GetEnvironmentVariable("MILLRACE_FAULTS") == "full";
         var seeds = Enumerable.Range(
             Variable("MILLRACE_SEED", 1), Variable("MILLRACE_SEEDS", isLong ? LongForm : ShortForm));
-        var sequences = seeds.Select(seed => new Seeded(seed, draw(seed))).ToList();
+        var repeats = Enumerable.Range(0, Variable("MILLRACE_REPEATS", 1));
+        var sequences = seeds.SelectMany(_ => repeats, (seed, repeat) => new Seeded(seed, repeat, draw(seed))).ToList();
 
         await using var server = await MillraceServer.Start(
             [.. Settings.SelectMany(setting => (string[])["--set", setting])]);
-        await using var kafka = await PeerKafka.StartAsync(Settings);
-        var outcomes = await Task.WhenAll(run(server.Bootstrap, sequences), run(kafka.Bootstrap, sequences));
+        await using var kafka = Variable("MILLRACE_ALONE", 0) == 0 ? await PeerKafka.StartAsync(Settings) : null;
+        var outcomes = await Task.WhenAll(
+            run(server.Bootstrap, sequences),
+            kafka is null ? Task.FromResult<List<Outcome>>([]) : run(kafka.Bootstrap, sequences));
         var (ours, kafkas) = (Failures("Millrace", outcomes[0]), Failures("Kafka", outcomes[1]));
 
         var excused = kafkas.Select(failure => failure.ErrorKind).Append(rareErrorOfKafka).ToHashSet();
@@ -120,9 +124,9 @@ public sealed class QuickClientTests(ITestOutputHelper output)
         return failures;
     }
 
-    private sealed record Seeded(int Seed, IReadOnlyList<Step> Steps)
+    private sealed record Seeded(int Seed, int Repeat, IReadOnlyList<Step> Steps)
     {
-        public string Prefix => $"seed{Seed}-";
+        public string Prefix => $"seed{Seed}-{Repeat}-";
     }
 
     private sealed record Outcome(Seeded Sequence, IReadOnlyList<string> Results)

@@ -8,14 +8,21 @@ namespace Millrace.Broker.Cluster.Quorum;
 /// heartbeats nor the controller. The controller's loop queues the changes.
 /// 1. The changes are written in order. Those that have waited together share one flush.
 /// 2. A backlog beyond its limit is dropped, and a snapshot then replaces the copy.
+/// 3. A large snapshot is encoded and checked on another loop, because the background loop also publishes failovers.
 /// </summary>
-internal sealed class CopyWriter(MetadataCopy copy, ILoop background)
+/// <param name="computing">A loop that nothing urgent waits for.</param>
+internal sealed class CopyWriter(MetadataCopy copy, ILoop background, ILoop computing)
 {
+    /// <summary>A smaller snapshot takes some milliseconds.</summary>
+    public const int LargePartitions = 10_000;
+
+    private const int LargeBytes = 1 << 20;
     private const long MaxBacklogBytes = 64 << 20;
 
     private readonly Lock _lock = new();
     private Backlog? _backlog;
     private long _snapshotEnd;
+    private DueSnapshot? _encoding; // the newest that was due
 
     /// <summary>The end of the copy's newest snapshot, as of the last write. Thread-safe.</summary>
     public Offset SnapshotEnd => new(Volatile.Read(ref _snapshotEnd));
@@ -41,9 +48,17 @@ internal sealed class CopyWriter(MetadataCopy copy, ILoop background)
     /// <summary>Offers the image that follows all queued changes, in case a snapshot is due.</summary>
     public void Offer(ClusterImage image, SnapshotId end) => Queue(backlog => backlog.Image = (image, end));
 
-    /// <summary>Calls back on the background loop with the newest snapshot; null if that is unreadable.</summary>
+    /// <summary>Calls back on any loop with the newest snapshot; null if that is unreadable or damaged.</summary>
     public void ReadSnapshot(Action<StoredSnapshot?> done) => background.Post(() =>
-        done(copy.NewestSnapshot is { } id && copy.TryRead(id) is { } file ? new(id, file) : null));
+    {
+        var read = copy.NewestSnapshot is { } id && copy.TryRead(id) is { } file ? new StoredSnapshot(id, file) : null;
+        if (read?.Bytes.Length >= LargeBytes)
+            computing.Post(Check);
+        else
+            Check();
+
+        void Check() => done(read is not null && MetadataSnapshot.IsValid(read.Bytes) ? read : null);
+    });
 
     /// <summary>Writes all that is queued. Call on the background loop, or after that has stopped.</summary>
     public void WriteBacklog()
@@ -59,10 +74,38 @@ internal sealed class CopyWriter(MetadataCopy copy, ILoop background)
             copy.FallBehind();
         else if (backlog.Batches.Count > 0)
             copy.Append(backlog.Batches);
-        if (backlog.Image is var (image, end))
-            copy.SnapshotIfDue(image, end);
-        Volatile.Write(ref _snapshotEnd, copy.NewestSnapshot?.EndOffset.Value ?? 0);
+        if (backlog.Image is var (image, end) && copy.TakeDueSnapshot(image, end) is { } due)
+            Snapshot(due, isLarge: image.Topics.PartitionCount >= LargePartitions);
+        NoteSnapshotEnd();
     }
+
+    /// <summary>A later snapshot replaces one that is not begun yet, so they never pile up.</summary>
+    private void Snapshot(DueSnapshot due, bool isLarge)
+    {
+        Volatile.Write(ref _encoding, due);
+        if (!isLarge)
+        {
+            Store(due, due.Encode());
+            return;
+        }
+
+        computing.Post(() =>
+        {
+            if (!ReferenceEquals(Volatile.Read(ref _encoding), due))
+                return;
+            var file = due.Encode();
+            background.Post(() => Store(due, file));
+        });
+    }
+
+    private void Store(DueSnapshot due, byte[] file)
+    {
+        if (due.Id.EndOffset > (copy.NewestSnapshot?.EndOffset ?? Offset.None))
+            copy.Store(due, file);
+        NoteSnapshotEnd();
+    }
+
+    private void NoteSnapshotEnd() => Volatile.Write(ref _snapshotEnd, copy.NewestSnapshot?.EndOffset.Value ?? 0);
 
     private void Queue(Action<Backlog> change)
     {

@@ -111,22 +111,30 @@ internal sealed class MetadataCopy : IDisposable
         Replace(id);
     });
 
-    /// <summary>Writes a snapshot of the image if the log has grown enough, or if the copy is behind.</summary>
-    public void SnapshotIfDue(ClusterImage image, SnapshotId end)
+    /// <summary>Returns the snapshot that the log's growth calls for. A copy that is behind is replaced at once.
+    /// </summary>
+    public DueSnapshot? TakeDueSnapshot(ClusterImage image, SnapshotId end)
     {
         if (!_isBehind)
-            Try(() => _files!.SnapshotIfDue(image, _clock.Now));
-        else if (_clock.Steady >= _retriesAt)
+            return _files!.TakeDueSnapshot(image, _clock.Now);
+        if (_clock.Steady >= _retriesAt)
             Install(end, MetadataSnapshot.Encode(end, image.Records(), new LoadedMetadata(), _clock.Now));
+        return null;
     }
 
-    /// <summary>Returns a snapshot's file; null if it is unreadable or damaged.</summary>
+    /// <summary>Writes a snapshot, unless the copy has fallen behind or was replaced since it was due.</summary>
+    public void Store(DueSnapshot due, byte[] file)
+    {
+        if (!_isBehind && due.Files == _files)
+            Try(() => due.Files.Store(due.Id, file, _clock.Now));
+    }
+
+    /// <summary>Returns a snapshot's file, which may be damaged; null if it is unreadable.</summary>
     public byte[]? TryRead(SnapshotId id)
     {
         try
         {
-            var file = DiskFiles.ReadAll(_disk, id.Path);
-            return MetadataSnapshot.IsValid(file) ? file : null;
+            return DiskFiles.ReadAll(_disk, id.Path);
         }
         catch (IOException)
         {
