@@ -34,27 +34,11 @@ internal static class ClusterPart
     {
         using var certificates = new TestCertificates();
         await using var millrace = SecuredNodes.Three(certificates, "SASL_SSL", Settings);
-        await using var kafka = SecuredNodes.Three(certificates, "SASL_SSL", Settings); // It only supplies settings.
-        List<ChildProcess> jvms = Plan.HasPeer ? [.. kafka.Nodes.Select(StartKafka)] : [];
-        try
-        {
-            await millrace.StartAll();
-            using var deadline = ChildProcess.Deadline();
-            foreach (var jvm in jvms)
-                Assert.True(await jvm.Output.ReadLineAsync(deadline.Token) == "ready", jvm.Errors);
-            var nodes = millrace.Nodes.Select(node => node.Process.Id).ToList();
-            var members = nodes.SelectMany(Demo.ProcessTree.ChildrenOf); // etcd's CPU time and memory count too.
-            using var ours = await LogInAsync("three Millrace nodes", millrace, certificates, [.. nodes, .. members]);
-            using var theirs = Plan.HasPeer
-                ? await LogInAsync("three Kafka nodes", kafka, certificates, [.. jvms.Select(jvm => jvm.Id)])
-                : null;
-            Measure(report, theirs is null ? [ours] : [ours, theirs]);
-        }
-        finally
-        {
-            foreach (var jvm in jvms)
-                await jvm.DisposeAsync();
-        }
+        await using var kafka = SecuredNodes.Three(certificates, "SASL_SSL", Settings);
+        await Task.WhenAll(millrace.StartAll(), Plan.HasPeer ? kafka.AsKafka().StartAll() : Task.CompletedTask);
+        using var ours = await LogInAsync("three Millrace nodes", millrace, certificates);
+        using var theirs = Plan.HasPeer ? await LogInAsync("three Kafka nodes", kafka, certificates) : null;
+        Measure(report, theirs is null ? [ours] : [ours, theirs]);
     }
 
     private static void Measure(Report report, Side[] sides)
@@ -79,16 +63,8 @@ internal static class ClusterPart
         report.Add(new Row("Resident memory per node after that, MB", memory.First(), memory.ElementAtOrDefault(1)));
     }
 
-    private static ChildProcess StartKafka(ClusterNode node) => ChildProcess.Start("env",
-    [
-        $"JVM={Plan.KafkaJvm}", Peers.Program("kafka-cluster"), "node", Path.GetDirectoryName(node.Data)!,
-        $"{node.Port - (2 * (node.Id - 1))}", $"{node.Id}", .. node.Settings.Select(it => $"{it.Key}={it.Value}"),
-        .. Plan.KafkaSettings,
-    ]);
-
     /// <summary>Creates the user and its ACL as a node, and waits until every node lets it log in.</summary>
-    private static async Task<Side> LogInAsync(
-        string name, MillraceCluster cluster, TestCertificates certificates, IReadOnlyList<int> pids)
+    private static async Task<Side> LogInAsync(string name, MillraceCluster cluster, TestCertificates certificates)
     {
         string[] asNode =
         [
@@ -106,7 +82,7 @@ internal static class ClusterPart
             new HostPort("127.0.0.1", cluster[1].Port), new ClientSettings(cluster.Bootstrap, properties));
         var refusal = "";
         await Poll.Until(() => cluster.Nodes.TrueForAll(LogsIn), () => refusal);
-        return new Side(name, endpoint, pids, replicas: 3);
+        return new Side(name, endpoint, cluster.Pids(), replicas: 3);
 
         bool LogsIn(ClusterNode node)
         {

@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using System.Globalization;
 using Confluent.Kafka;
 using Millrace.Bench.Compare;
 using Millrace.Integration.Faults;
@@ -7,12 +7,14 @@ using Millrace.Shared;
 namespace Millrace.Load.Table;
 
 /// <summary>
-/// Measures the time from kill -9 of a partition's leader, or from a hang of its disk, until a producer's next record
-/// is acknowledged, on three nodes with default settings.
+/// Measures the longest wait of Kafka's Java producer after kill -9 of a node, or a hang of its disk. The node is one
+/// of three with default settings; it leads one of the producer's partitions, and follows the other two. The
+/// active controller's etcd member is made etcd's leader, which is the worst case.
 /// </summary>
 internal static class FailoverPart
 {
     private const string Seconds = "s";
+    private const int LimitSeconds = 40;
 
     private static readonly Fault[] Faults =
     [
@@ -24,54 +26,67 @@ internal static class FailoverPart
 
     public static async Task RunAsync(Report report)
     {
-        await using var cluster = await MillraceCluster.Start();
-        var results = report.Alternate(Faults, fault => Measure(cluster, fault).GetAwaiter().GetResult());
-        foreach (var (fault, result) in Faults.Zip(results))
+        await using var java = ChildProcess.Start(
+            "env", "JVM=", Peers.Program("java-run"), Checkout.File("bench", "Load", "Table", "Waits.java"));
+        List<List<Results>> products = [];
+        foreach (var product in Clusters.Products)
         {
-            var workload = $"Failover after {fault.Name}, s";
-            report.Add(new Row(workload, result[Seconds], null) { ValueAtMost = fault.GoalSeconds });
-            report.Note($"The longest failover after {fault.Name} took {result[Seconds].Max:0.0} s.");
+            await using var cluster = Clusters.Three(product);
+            await cluster.StartAll();
+            products.Add(report.Alternate(Faults, fault => Report.Wait(() => MeasureAsync(cluster, java, fault))));
+        }
+
+        foreach (var (index, fault) in Faults.Index())
+        {
+            var results = products.ConvertAll(product => product[index]);
+            report.Add(Row.Of($"Failover after {fault.Name}, s", results, Seconds) with
+            {
+                ValueAtMost = fault.GoalSeconds,
+            });
+            report.Note($"The longest failover after {fault.Name} took {results[0][Seconds].Max:0.0} s.");
         }
     }
 
-    private static async Task<Figure[]> Measure(MillraceCluster cluster, Fault fault)
+    private static async Task<Figure[]> MeasureAsync(MillraceCluster cluster, ChildProcess java, Fault fault)
     {
-        var cancellation = TestContext.Current.CancellationToken;
-        var victim = cluster.Nodes.First(node => (node == cluster.Controller) == fault.IsOfController);
-
-        // Short backoffs keep the client's own delays out of the figure.
-        var config = new ProducerConfig
-        {
-            BootstrapServers = cluster.Bootstrap,
-            EnableIdempotence = true,
-            MessageTimeoutMs = 60_000,
-            RetryBackoffMaxMs = 100,
-            TopicMetadataRefreshIntervalMs = 100,
-        };
-        using var producer = new ProducerBuilder<Null, string>(config).SetLogHandler((_, _) => { }).Build();
-        using var admin = new DependentAdminClientBuilder(producer.Handle).Build();
+        var controller = await cluster.ControllerAsync();
+        var victim = cluster.Nodes.First(node => (node == controller) == fault.IsOfController);
+        if (victim.PeerCommand is null)
+            await cluster.LeadEtcdAsync(controller);
         var topic = $"failover-{Guid.NewGuid():N}";
-        List<int> replicas = [.. cluster.Nodes.OrderBy(node => node != victim).Select(node => node.Id)];
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = cluster.Bootstrap })
+            .SetLogHandler((_, _) => { }).Build();
         await admin.CreateTopicsAsync(
-            [new() { Name = topic, NumPartitions = 1, ReplicasAssignments = new() { [0] = replicas } }]);
-        await producer.ProduceAsync(topic, new() { Value = "before" }, cancellation);
-        Assert.Equal(victim.Id, admin.GetMetadata(topic, TimeSpan.FromSeconds(30)).Topics[0].Partitions[0].Leader);
+        [
+            new()
+            {
+                Name = topic,
+                NumPartitions = 3,
+                ReplicasAssignments = new() { [0] = [1, 2, 3], [1] = [2, 3, 1], [2] = [3, 1, 2] },
 
-        double seconds;
+                // Kafka's producers meet a flush only with this setting.
+                Configs = fault.IsHang && victim.PeerCommand is not null ? new() { ["flush.messages"] = "1" } : [],
+            },
+        ]);
+        await java.Input.WriteLineAsync($"{cluster.Bootstrap} {topic} {LimitSeconds * 1000}");
+        Assert.True(await java.Output.ReadLineAsync() == "ready", java.Errors);
+        await Task.Delay(TimeSpan.FromSeconds(1 + Random.Shared.NextDouble())); // The heartbeats' phase varies.
+        string? longestMs;
         await using (fault.IsHang ? await Strace.HangDisk(victim) : null)
         {
-            var watch = Stopwatch.StartNew();
             if (!fault.IsHang)
                 await victim.Kill();
-            var after = await producer.ProduceAsync(topic, new() { Value = "after" }, cancellation);
-            seconds = watch.Elapsed.TotalSeconds;
-            Assert.Equal(1, after.Offset.Value);
+            await java.Input.WriteLineAsync();
+            longestMs = await java.Output.ReadLineAsync();
         }
 
+        Assert.True(longestMs is not null, java.Errors);
         await cluster.StartAll();
-        await ChildProcess.Run(
-            "", MillraceServer.Program, "cluster", "status", "--wait", "120", "--bootstrap", cluster.Bootstrap);
-        return [new(Seconds, seconds)];
+        await Poll.Until(
+            () => admin.GetMetadata(topic, Patience.Limit).Topics[0].Partitions
+                .Count(partition => partition.InSyncReplicas.Length == 3) == 3,
+            () => cluster.Errors);
+        return [new(Seconds, double.Parse(longestMs, CultureInfo.InvariantCulture) / 1000)];
     }
 
     private sealed record Fault(string Name, bool IsOfController, bool IsHang, double GoalSeconds);

@@ -31,6 +31,9 @@ internal static class Plan
     /// <summary>The history of the replica that the part tiering adds.</summary>
     public static long HistoryBytes { get; } = (long)(Number("BENCH_GIGABYTES", 10) * 1e9);
 
+    /// <summary>The size of the parts with many partitions.</summary>
+    public static int Partitions { get; } = (int)Number("BENCH_PARTITIONS", 10_000);
+
     /// <summary>Whether Kafka and Debezium are measured too.</summary>
     public static bool HasPeer { get; } =
         Number("BENCH_ALONE", 0) == 0 && Peers.Find("bin", "kafka-broker") is not null;
