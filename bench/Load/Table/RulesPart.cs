@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Millrace.Bench.Compare;
-using Millrace.Bench.Measurements;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Sinks.Stores;
 using Millrace.Shared;
