@@ -120,6 +120,7 @@ public sealed class TableTests
         ["many-replicas"] = () => ManyPartitionsPart.RejoinAsync(report),
         ["many-logs"] = () => ManyPartitionsPart.RestartAsync(report),
         ["many-nodes"] = () => LargeClusterPart.RunAsync(report),
+        ["saturated"] = () => SaturatedPart.RunAsync(report),
         ["erase"] = () => ErasePart.RunAsync(report),
         ["webhooks"] = () => WebhooksPart.RunAsync(report),
         ["pgbench"] = () => PgbenchPart.RunAsync(report),

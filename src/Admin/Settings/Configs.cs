@@ -76,12 +76,20 @@ public sealed class Configs
     internal async Task<Dictionary<string, int>> NumbersAsync(
         IReadOnlyList<string> topics, string setting, CancellationToken cancellation)
     {
-        if (topics.Count == 0)
-            return [];
-        var resources = topics.Select(name => new ConfigResource(ConfigResourceType.Topic, name));
-        var response = await _router.AnyAsync(Describe(resources, isDocumented: false, [setting]), cancellation);
-        return response.Results.Where(topic => topic.Configs is [{ Value: not null }]).ToDictionary(
-            topic => topic.ResourceName, topic => int.Parse(topic.Configs[0].Value!, CultureInfo.InvariantCulture));
+        const int TopicsPerRequest = 2000;
+        Dictionary<string, int> numbers = [];
+        foreach (var some in topics.Chunk(TopicsPerRequest))
+        {
+            var resources = some.Select(name => new ConfigResource(ConfigResourceType.Topic, name));
+            var response = await _router.AnyAsync(Describe(resources, isDocumented: false, [setting]), cancellation);
+            foreach (var topic in response.Results)
+            {
+                if (topic.Configs is [{ Value: { } value }])
+                    numbers[topic.ResourceName] = int.Parse(value, CultureInfo.InvariantCulture);
+            }
+        }
+
+        return numbers;
     }
 
     /// <param name="resource">The resource to change.</param>

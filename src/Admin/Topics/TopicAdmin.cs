@@ -17,10 +17,21 @@ public sealed class TopicAdmin
     internal TopicAdmin(RequestRouter router) => _router = router;
 
     /// <summary>Returns all topics, including internal ones, sorted by name.</summary>
-    public async Task<IReadOnlyList<Topic>> ListAsync(CancellationToken cancellation = default) =>
-        [.. (await _router.MetadataAsync(null, cancellation)).Topics
-            .Where(topic => topic.ErrorCode is ErrorCode.None or ErrorCode.LeaderNotAvailable)
-            .OrderBy(topic => topic.Name, StringComparer.Ordinal).Select(Of)];
+    public async Task<IReadOnlyList<Topic>> ListAsync(CancellationToken cancellation = default)
+    {
+        IEnumerable<Topic> topics;
+        try
+        {
+            topics = await TopicPages.ReadAsync(_router, cancellation);
+        }
+        catch (ClusterException old) when (old.Code == ErrorCode.UnsupportedVersion)
+        {
+            topics = (await _router.MetadataAsync(null, cancellation)).Topics
+                .Where(topic => topic.ErrorCode is ErrorCode.None or ErrorCode.LeaderNotAvailable).Select(Of);
+        }
+
+        return [.. topics.OrderBy(topic => topic.Name, StringComparer.Ordinal)];
+    }
 
     public async Task<Topic> DescribeAsync(string name, CancellationToken cancellation = default)
     {

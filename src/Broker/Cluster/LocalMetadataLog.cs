@@ -5,8 +5,12 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Cluster;
 
 /// <summary>The metadata log of a single node: it always leads, and a batch is committed once it is flushed.</summary>
-internal sealed class LocalMetadataLog(MetadataFiles files, int nodeId, IClock clock) : IMetadataLog
+/// <param name="computing">A loop that nothing urgent waits for.</param>
+internal sealed class LocalMetadataLog(MetadataFiles files, int nodeId, ILoop loop, ILoop computing) : IMetadataLog
 {
+    private readonly SnapshotEncoder _encoder =
+        new(loop, computing, (due, file) => files.Store(due.Id, file, loop.Now));
+
     private IMetadataFeed? _feed;
 
     public MetadataLeader Leader { get; } = new(nodeId, files.LeaderEpoch, Address: null);
@@ -21,7 +25,7 @@ internal sealed class LocalMetadataLog(MetadataFiles files, int nodeId, IClock c
 
     public void Append(IReadOnlyList<IMessage> records, bool isUrgent, Action<AppendOutcome> done)
     {
-        var isStored = files.TryAppend(records, clock.Now, isUrgent);
+        var isStored = files.TryAppend(records, loop.Now, isUrgent);
         if (isStored)
             _feed!.OnCommitted(records);
         done(isStored ? AppendOutcome.Stored : AppendOutcome.DiskFull);
@@ -29,5 +33,9 @@ internal sealed class LocalMetadataLog(MetadataFiles files, int nodeId, IClock c
 
     public void CatchUp(Action done) => done();
 
-    public void SnapshotIfDue(ClusterImage image) => files.SnapshotIfDue(image, clock.Now);
+    public void SnapshotIfDue(ClusterImage image)
+    {
+        if (files.TakeDueSnapshot(image, loop.Now) is { } due)
+            _encoder.Encode(due, image);
+    }
 }

@@ -217,12 +217,6 @@ internal sealed class MetadataFiles : IDisposable
     /// <summary>The voters that the log or the quorum-state file names.</summary>
     public int[] Voters() => VotersOf(ReadState());
 
-    public void SnapshotIfDue(ClusterImage image, Instant now)
-    {
-        if (TakeDueSnapshot(image, now) is { } due)
-            Store(due.Id, due.Encode(), now);
-    }
-
     /// <summary>Returns null unless the log has grown enough since the last one was taken.</summary>
     /// <param name="image">The image at the log's end.</param>
     public DueSnapshot? TakeDueSnapshot(ClusterImage image, Instant now)
@@ -238,6 +232,8 @@ internal sealed class MetadataFiles : IDisposable
     /// </summary>
     public void Store(SnapshotId id, byte[] snapshot, Instant now)
     {
+        if (id.EndOffset <= NewestSnapshot?.EndOffset)
+            return;
         try
         {
             MetadataSnapshot.Write(_disk, id, snapshot);

@@ -52,7 +52,7 @@ internal sealed class ControlParts : IDisposable
         {
             Membership.RefuseForSingleNode(disk);
             _files = MetadataFiles.Open(disk, options, loop.Now);
-            _log = new LocalMetadataLog(_files, settings.NodeId, loop);
+            _log = new LocalMetadataLog(_files, settings.NodeId, loop, machine.Cleaner);
         }
         else
         {

@@ -13,19 +13,17 @@ namespace Millrace.Broker.Cluster.Quorum;
 /// <param name="computing">A loop that nothing urgent waits for.</param>
 internal sealed class CopyWriter(MetadataCopy copy, ILoop background, ILoop computing)
 {
-    /// <summary>A smaller snapshot takes some milliseconds.</summary>
-    public const int LargePartitions = 10_000;
-
     private const int LargeBytes = 1 << 20;
     private const long MaxBacklogBytes = 64 << 20;
 
     private readonly Lock _lock = new();
     private Backlog? _backlog;
     private long _snapshotEnd;
-    private DueSnapshot? _encoding; // the newest that was due
 
     /// <summary>The end of the copy's newest snapshot, as of the last write. Thread-safe.</summary>
     public Offset SnapshotEnd => new(Volatile.Read(ref _snapshotEnd));
+
+    private SnapshotEncoder Encoder => field ??= new(background, computing, Store);
 
     public void Append(List<byte[]> batches) => Queue(backlog =>
     {
@@ -75,33 +73,13 @@ internal sealed class CopyWriter(MetadataCopy copy, ILoop background, ILoop comp
         else if (backlog.Batches.Count > 0)
             copy.Append(backlog.Batches);
         if (backlog.Image is var (image, end) && copy.TakeDueSnapshot(image, end) is { } due)
-            Snapshot(due, isLarge: image.Topics.PartitionCount >= LargePartitions);
+            Encoder.Encode(due, image);
         NoteSnapshotEnd();
-    }
-
-    /// <summary>A later snapshot replaces one that is not begun yet, so they never pile up.</summary>
-    private void Snapshot(DueSnapshot due, bool isLarge)
-    {
-        Volatile.Write(ref _encoding, due);
-        if (!isLarge)
-        {
-            Store(due, due.Encode());
-            return;
-        }
-
-        computing.Post(() =>
-        {
-            if (!ReferenceEquals(Volatile.Read(ref _encoding), due))
-                return;
-            var file = due.Encode();
-            background.Post(() => Store(due, file));
-        });
     }
 
     private void Store(DueSnapshot due, byte[] file)
     {
-        if (due.Id.EndOffset > (copy.NewestSnapshot?.EndOffset ?? Offset.None))
-            copy.Store(due, file);
+        copy.Store(due, file);
         NoteSnapshotEnd();
     }
 

@@ -33,9 +33,8 @@ internal sealed class WorkerChannel
     private readonly Action<WorkerMessage> _received;
     private readonly ConcurrentDictionary<int, WorkerMessage> _announcements = [];
 
-    /// <summary>Of each node, what its last message says. An idle node still reads, so silence changes nothing.
-    /// </summary>
-    private readonly ConcurrentDictionary<int, bool> _readsEntries = [];
+    /// <summary>The nodes whose last message is of an earlier release, with this node's beats at that time.</summary>
+    private readonly ConcurrentDictionary<int, long> _withoutEntries = [];
 
     /// <summary>The units of the keys whose last message has a secret that an earlier version did not mask.</summary>
     private readonly ConcurrentDictionary<string, string> _exposed = [];
@@ -59,7 +58,8 @@ internal sealed class WorkerChannel
 
     public ConnectorEntries Entries { get; } = new(Json);
 
-    public bool AllReadEntries => _readsEntries.All(node => node.Value);
+    /// <summary>An idle node still reads. But while one node beats, all do, so a silent one has gone.</summary>
+    public bool AllReadEntries => _withoutEntries.All(node => Placement.Beats - node.Value >= Placement.MaxSilentBeats);
 
     public Placement Placement => Service.Current;
 
@@ -174,7 +174,10 @@ internal sealed class WorkerChannel
     {
         if (Entries.TryApply(record) || Parse(record.Value) is not { Unit: { } unit, Worker: not null } message)
             return [];
-        _readsEntries[message.Worker.NodeId] = message.ReadsEntries;
+        if (message.ReadsEntries)
+            _withoutEntries.TryRemove(message.Worker.NodeId, out _);
+        else
+            _withoutEntries[message.Worker.NodeId] = Placement.Beats;
         var isOwners = message.Kind == WorkerMessageKind.Claim
             || message.Ownership?.Epoch >= (OwnershipOf(unit)?.Epoch ?? 0);
         if (isOwners && SourceUnit.NameOf(unit) is null)

@@ -53,7 +53,7 @@ public sealed class SharedTaskTests
     }
 
     [Fact]
-    public async Task NoRecordHoldsAllConnectorsUntilAnEarlierReleaseJoins()
+    public async Task NoRecordHoldsAllConnectorsUnlessAnEarlierReleaseMayRun()
     {
         var cancellation = TestContext.Current.CancellationToken;
         await using var rig = await StartAsync();
@@ -90,6 +90,12 @@ public sealed class SharedTaskTests
         Assert.Null(await second.TargetAsync("bravo", TargetState.Stopped));
         Assert.Equal(["Properties/2/", "Heartbeat/2/"], Records()
             .Where(record => kept.All(name => Names(record, name))).Select(record => record.Key).Distinct());
+
+        // With a task to share, every node announces itself, and that one does not.
+        Assert.Null(await second.TargetAsync("bravo", TargetState.Started));
+        await rig.UntilAsync(() => Records().Last(record => record.Key == "Heartbeat/2/") is var heartbeat
+            && !kept.Any(name => Names(heartbeat, name)));
+        Assert.Equal(kept, second.States.Select(state => state.Name));
 
         ClusterConnectors Worker(int id) =>
             new(id, [], rig.Host, new ConfigProviders([], rig.Host.Plugins.Validate), store, topic);

@@ -273,7 +273,8 @@ public sealed class MetadataFilesTests
     private static void Decide(MetadataFiles log, int topic)
     {
         Assert.True(log.TryAppend(Topic(topic), LogFixture.Now, isUrgent: false));
-        log.SnapshotIfDue(Image(topic + 1), LogFixture.Now);
+        if (log.TakeDueSnapshot(Image(topic + 1), LogFixture.Now) is { } due)
+            log.Store(due.Id, due.Encode(), LogFixture.Now);
     }
 
     private static IMessage[] Topic(int number) =>

@@ -22,7 +22,7 @@ public sealed class CopyWriterTests
     {
         using var copy = new MetadataCopy(_disk, _options, _background, isReplaceable: true);
         var writer = new CopyWriter(copy, _background, _computing);
-        AddTopic(writer, "large", CopyWriter.LargePartitions);
+        AddTopic(writer, "large", SnapshotEncoder.LargePartitions);
         var dueAt = _end;
 
         AddTopic(writer, "later", 1);
@@ -34,7 +34,7 @@ public sealed class CopyWriterTests
         using var restarted = new MetadataCopy(_disk.Crash(), _options, _background, isReplaceable: true);
         Assert.Equal(dueAt, restarted.NewestSnapshot?.EndOffset.Value);
         Assert.Equal(["large", "later"], restarted.Records.OfType<TopicRecord>().Select(topic => topic.Name));
-        Assert.Equal(CopyWriter.LargePartitions + 1, restarted.Records.OfType<PartitionRecord>().Count());
+        Assert.Equal(SnapshotEncoder.LargePartitions + 1, restarted.Records.OfType<PartitionRecord>().Count());
     }
 
     [Fact]
@@ -42,7 +42,7 @@ public sealed class CopyWriterTests
     {
         using var copy = new MetadataCopy(_disk, _options, _background, isReplaceable: true);
         var writer = new CopyWriter(copy, _background, _computing);
-        AddTopic(writer, "large", CopyWriter.LargePartitions);
+        AddTopic(writer, "large", SnapshotEncoder.LargePartitions);
         var newer = new SnapshotId(new Offset(_end + 5), new LeaderEpoch(1));
         writer.Install(newer, MetadataSnapshot.Encode(newer, [], new LoadedMetadata(), _background.Now));
 
