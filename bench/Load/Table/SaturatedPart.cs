@@ -13,7 +13,7 @@ internal static class SaturatedPart
 {
     private const string Topic = "saturated";
     private const string Leaders = "changes of a leader", Controllers = "changes of the controller";
-    private const int Minutes = 20, ThreadsPerCore = 2;
+    private const int Minutes = 20;
 
     public static async Task RunAsync(Report report)
     {
@@ -24,7 +24,7 @@ internal static class SaturatedPart
             await StartAsync(cluster);
         var before = await Task.WhenAll(clusters.Select(EpochsAsync));
         using var end = new CancellationTokenSource(TimeSpan.FromMinutes(Minutes));
-        for (var i = 0; i < ThreadsPerCore * Environment.ProcessorCount; i++)
+        for (var i = 0; i < Environment.ProcessorCount; i++)
             new Thread(() => Spin(end.Token)) { IsBackground = true }.Start();
         await Task.WhenAll(clusters.Select(cluster => WriteAsync(cluster, end.Token)));
         var after = await Task.WhenAll(clusters.Select(EpochsAsync));

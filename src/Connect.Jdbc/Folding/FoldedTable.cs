@@ -1,10 +1,12 @@
 using System.Text;
+using System.Text.Unicode;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Journal;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Folding;
 
@@ -32,6 +34,9 @@ internal sealed class FoldedTable
     /// <summary>For each column, whether it has the source's type, and so takes the source's text.</summary>
     private readonly bool[] _takesText;
 
+    /// <summary>For each column, whether it takes a string of another type as it is, if that fits.</summary>
+    private readonly bool[] _takesString;
+
     private readonly Cell[] _keyCells;
     private readonly Cell[] _rowCells;
     private readonly Dictionary<string, Layout> _partial = [];
@@ -49,6 +54,9 @@ internal sealed class FoldedTable
         _cellOf = Array.ConvertAll(layout.Fields, field => SchemaOf(field).IndexOf(field.Name));
         _takesText = [.. layout.Columns.Select((column, i) => column.Origin is not { IsConverted: true }
             && column.OwnType == (i < keys ? definition.KeyTypes : definition.RowTypes)[_cellOf[i]])];
+        _takesString = [.. layout.Columns.Zip(layout.Fields, (column, field) =>
+            column is { OwnType: not null, Logical: { Kind: LogicalKind.String, Subtype: null } }
+            && column.Origin is not { IsConverted: true } && field.Schema.Logical.Kind == LogicalKind.String)];
         _keyCells = new Cell[definition.KeyTypes.Length];
         _rowCells = new Cell[definition.RowTypes.Length];
 
@@ -113,6 +121,8 @@ internal sealed class FoldedTable
     {
         if (_takesText[column] && cell.HasText)
             return cell.Text;
+        if (_takesString[column] && cell.Kind == CellKind.String && Fits(cell.Bytes, column))
+            return cell.Bytes;
         if (cell.Kind == CellKind.Null && Whole.Fields[column] is { IsKey: false } && !ReplacesNull(column))
             return default;
 
@@ -120,6 +130,10 @@ internal sealed class FoldedTable
             _converted = (change, _convert(change));
         return new Row(_converted.Record, Whole).TextAt(column) is { } text ? Encoding.UTF8.GetBytes(text) : default;
     }
+
+    private bool Fits(ReadOnlyMemory<byte> text, int column) => Utf8.IsValid(text.Span) && !text.Span.Contains((byte)0)
+        && Fit.Check(Whole.Fields[column].Schema.Logical, Value.OfUtf8(text), Whole.Columns[column].Logical)
+            == Loss.None;
 
     private bool ReplacesNull(int column) => Whole.Fields[column].Schema.Default is not null;
 

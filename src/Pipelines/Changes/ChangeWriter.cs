@@ -103,14 +103,17 @@ internal sealed class ChangeWriter
     {
         if (ReferenceEquals(change.Row, original.Row) && ReferenceEquals(change.Key?.Schema, original.Key?.Schema))
             return given;
-        var own = form.Definitions is var (former, known) && former.Equals(given) ? known : given with
+        if (form.Definitions is var (former, formerKey, known) && former.Equals(given)
+            && (change.Key is null || ReferenceEquals(change.Key.Schema, formerKey)))
+            return known;
+        var own = given with
         {
             KeyPrefix = change.Key is { } key ? PrefixOf(key.Schema) : given.KeyPrefix,
             ValuePrefix = PrefixOf(form.Envelope),
             KeyTypes = TypesOf(change.Key?.Schema, original.Key?.Schema, given.KeyTypes),
             RowTypes = TypesOf(change.Row, original.Row, given.RowTypes),
         };
-        form.Definitions = (given, own);
+        form.Definitions = (given, change.Key?.Schema, own);
         return own;
     }
 
@@ -168,6 +171,6 @@ internal sealed class ChangeWriter
     /// <param name="Given">The original's envelope.</param>
     private sealed record Form(Schema Given, Schema Envelope)
     {
-        public (RowDefinition Given, RowDefinition Own)? Definitions { get; set; }
+        public (RowDefinition Given, Schema? Key, RowDefinition Own)? Definitions { get; set; }
     }
 }

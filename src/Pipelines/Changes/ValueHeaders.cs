@@ -41,7 +41,7 @@ internal static class ValueHeaders
     /// <summary>Returns null if the header has nothing left to say.</summary>
     private static byte[]? ValueOf(string name, byte[] former, TypedChange change, TypedChange original) => name switch
     {
-        ChangeReader.VerbatimHeader => VerbatimOf(change.After ?? change.Key),
+        ChangeReader.VerbatimHeader => VerbatimOf(change.DeletesNewRow ? change.Before : change.After ?? change.Key),
         ChangeReader.OldVerbatimHeader => VerbatimOf(change.Before),
         ChangeReader.UnchangedHeader => UnchangedOf(change.After),
         PlainEvent.OldFieldsHeader when change.Row is { } row && !ReferenceEquals(row, original.Row) =>

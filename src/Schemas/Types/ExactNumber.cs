@@ -15,6 +15,10 @@ public readonly record struct ExactNumber(BigInteger Unscaled, int Scale)
     /// <summary>NaN or an infinity; null for a finite number.</summary>
     public double? Special { get; init; }
 
+    /// <summary>Whether it has at most 15 digits, which a double keeps, and a power of ten that is an exact double.
+    /// </summary>
+    internal bool IsShort => Special is null && Scale is >= 0 and <= 18 && BigInteger.Abs(Unscaled) < Powers[15];
+
     public static BigInteger PowerOfTen(int exponent) =>
         exponent < Powers.Length ? Powers[exponent] : BigInteger.Pow(10, exponent);
 
@@ -65,6 +69,10 @@ public readonly record struct ExactNumber(BigInteger Unscaled, int Scale)
         return Scale <= 0 ? sign + digits + new string('0', Unscaled.IsZero ? 0 : -Scale)
             : sign + digits.PadLeft(Scale + 1, '0').Insert(Math.Max(1, digits.Length - Scale), ".");
     }
+
+    /// <summary>The nearest double. A division of two exact doubles is rounded correctly.</summary>
+    internal double ToDouble() => IsShort ? (long)Unscaled / (double)(long)Powers[Scale]
+        : double.Parse(ToString(), CultureInfo.InvariantCulture);
 
     internal static ExactNumber Of(BigInteger unscaled, long scale) => scale is >= -MaxScale and <= MaxScale
         ? new(unscaled, (int)scale)

@@ -146,7 +146,7 @@ public static class Fit
         if (value.Kind == DataKind.Number && IsShortest(value, isSingle))
             return Loss.None;
         var number = from.ReadNumber(value);
-        if (number.Special is not null || number.Unscaled.IsZero)
+        if (number.Special is not null || number.Unscaled.IsZero || (!isSingle && number.IsShort))
             return Loss.None;
         var culture = CultureInfo.InvariantCulture;
         var text = string.Create(culture, $"{number.Unscaled}E{-number.Scale}");

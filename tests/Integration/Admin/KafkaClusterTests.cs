@@ -33,6 +33,7 @@ public sealed class KafkaClusterTests(Clusters clusters)
 
         var topic = await cluster.Topics.DescribeAsync("orders", Cancellation);
         Assert.Equal([0, 1, 2], topic.Partitions.Select(partition => partition.Id));
+        Assert.Equivalent(topic, (await cluster.Topics.ListAsync(Cancellation)).Single(it => it.Name == "orders"));
         IEnumerable<ConfigValue> own = [];
         await Poll.Until(async () =>
         {
@@ -45,6 +46,22 @@ public sealed class KafkaClusterTests(Clusters clusters)
 
         await cluster.Topics.DeleteAsync(["orders"], Cancellation);
         Assert.DoesNotContain("orders", (await cluster.Topics.ListAsync(Cancellation)).Select(left => left.Name));
+    }
+
+    [Fact]
+    public async Task TheListOfTopicsIsWholeAcrossPages()
+    {
+        await using var server = await MillraceServer.Start("--set", "max.request.partition.size.limit=2");
+        using var cluster = new KafkaCluster(server.Bootstrap);
+        NewTopic[] topics = [new("a", 1), new("b", 5), new("c", 2), new("d", 3)];
+        foreach (var topic in topics)
+            await cluster.Topics.CreateAsync(topic, cancellation: Cancellation);
+
+        var listed = await cluster.Topics.ListAsync(Cancellation);
+
+        Assert.Equal(
+            topics.SelectMany(it => Enumerable.Range(0, it.Partitions).Select(at => new TopicPartition(it.Name, at))),
+            listed.Where(it => it.Name.Length == 1).SelectMany(it => it.TopicPartitions));
     }
 
     [Theory]

@@ -67,7 +67,7 @@ internal sealed record FieldCast(ColumnCast Cast, Schema From, Schema To)
         return type.Kind switch
         {
             LogicalKind.Integer => Value.Of((long)number.At(0)),
-            LogicalKind.Float => Value.OfDouble(double.Parse(number.ToString(), CultureInfo.InvariantCulture)),
+            LogicalKind.Float => Value.OfDouble(number.ToDouble()),
             _ => Value.OfBytes(number.At(type.Scale ?? 0).ToByteArray(isBigEndian: true)),
         };
     }

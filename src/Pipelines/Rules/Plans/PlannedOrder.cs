@@ -29,7 +29,9 @@ internal sealed class PlannedOrder
         changes.ForgetPlans();
 
         // Loads run on other threads, while migrations of other tables may go on.
-        var copied = shown.Tables.ToDictionary(table => table.Table.Names.FullName, plan.Of);
+        var copied = shown.Tables.ToDictionary(
+            table => table.Table.Names.FullName,
+            table => casts is null ? plan.Of(table) with { Casts = null } : plan.Of(table));
         var stored = casts?.All.ToDictionary() ?? [];
         return new PlannedOrder(order, changes, table =>
             copied.GetValueOrDefault(table.FullName)

@@ -23,7 +23,7 @@ internal sealed class PseudonymKey(byte[] secret)
     public const string Recover = "restore the server from a backup with its secrets. Or, to replace all pseudonyms, "
         + GiveKey;
 
-    private const int MinBytes = 32, MaxShiftDays = 365;
+    private const int MinBytes = 32, MaxShiftDays = 365, HashBytes = HMACSHA256.HashSizeInBytes;
 
     /// <summary>No UTF-8 begins with these bytes, so no value's pseudonym reveals a shift.</summary>
     private const byte OfShift = 0xFF, OfCheck = 0xFE;
@@ -32,7 +32,7 @@ internal sealed class PseudonymKey(byte[] secret)
     [ThreadStatic]
     private static (PseudonymKey Key, IncrementalHash Hmac)? _prepared;
 
-    public string Check => Convert.ToHexStringLower(Hash([OfCheck]), 0, 8);
+    public string Check => Convert.ToHexStringLower(Hash([OfCheck], stackalloc byte[HashBytes])[..8]);
 
     /// <param name="sink">The properties of the pipeline's sink, with their references resolved.</param>
     /// <exception cref="ConnectorException">The rules need a key, and it is missing or short.</exception>
@@ -65,8 +65,8 @@ internal sealed class PseudonymKey(byte[] secret)
     /// <summary>All 256 bits are kept, so that two values never get one pseudonym in practice.</summary>
     public Value PseudonymOf(Value text)
     {
-        var digits = new byte[2 * HMACSHA256.HashSizeInBytes];
-        Convert.TryToHexStringLower(Hash(text.Utf8.Span), digits, out _);
+        var digits = new byte[2 * HashBytes];
+        Convert.TryToHexStringLower(Hash(text.Utf8.Span, stackalloc byte[HashBytes]), digits, out _);
         return Value.OfUtf8(digits);
     }
 
@@ -76,11 +76,11 @@ internal sealed class PseudonymKey(byte[] secret)
     /// <summary>By how many days a person's dates go back. It is never 0.</summary>
     public int ShiftOf(string person)
     {
-        var hash = Hash([OfShift, .. Encoding.UTF8.GetBytes(person)]);
+        var hash = Hash([OfShift, .. Encoding.UTF8.GetBytes(person)], stackalloc byte[HashBytes]);
         return 1 + (int)(BinaryPrimitives.ReadUInt32BigEndian(hash) % MaxShiftDays);
     }
 
-    private byte[] Hash(ReadOnlySpan<byte> data)
+    private Span<byte> Hash(scoped ReadOnlySpan<byte> data, Span<byte> hash)
     {
         if (_prepared is not var (key, hmac) || key != this)
         {
@@ -88,6 +88,7 @@ internal sealed class PseudonymKey(byte[] secret)
             _prepared = (this, hmac = IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, secret));
         }
         hmac.AppendData(data);
-        return hmac.GetHashAndReset();
+        hmac.GetHashAndReset(hash);
+        return hash;
     }
 }

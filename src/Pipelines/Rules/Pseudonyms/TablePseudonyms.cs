@@ -44,7 +44,9 @@ internal sealed class TablePseudonyms(PseudonymRules rules, Func<PseudonymKey> k
             throw new TableRefusedException(table, $"a change of {table} has a form that cannot have pseudonyms");
         if (change.Migration is { } migration && (rules.Concerns(migration.Before) || rules.Concerns(migration.After)))
             change = change with { Migration = rules.Apply(migration) };
-        if ((change.Row ?? change.Key?.Schema) is not { } schema || !HidesAnyOf(schema))
+
+        // A tombstone does not show whether its table has hidden columns.
+        if (!change.IsTombstone && ((change.Row ?? change.Key?.Schema) is not { } schema || !HidesAnyOf(schema)))
             return change;
         return change with
         {
@@ -163,12 +165,10 @@ internal sealed class TablePseudonyms(PseudonymRules rules, Func<PseudonymKey> k
     }
 
     /// <param name="person">The column that identifies the person.</param>
-    private int ShiftOf(Struct row, Column date, string person) => row.Values[row.Schema.IndexOf(person)] switch
-    {
-        { IsUnchanged: true } =>
-            throw Refusal(date.Field.Name, $"cannot be shifted, because an update lacks the large value of {person}"),
-        var value => keyOf().ShiftOf(TextOf(value)),
-    };
+    private int ShiftOf(Struct row, Column date, string person) =>
+        row.Schema.IndexOf(person) is >= 0 and var place && row.Values[place] is { IsUnchanged: false } value
+            ? keyOf().ShiftOf(TextOf(value))
+            : throw Refusal(date.Field.Name, $"cannot be shifted, because a change lacks the value of {person}");
 
     private TableRefusedException Refusal(string column, string problem) =>
         new(table, $"{table}.{column} {problem}. First change that in the source, or change the column's rule");

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
@@ -21,6 +22,27 @@ public sealed class CastTests
         Assert.Equal("""{"id":1,"amount":"10.50","code":42}""", ValueOf(row)?["after"]?.ToJsonString());
         Assert.Equal(["int32", "string", "int64"],
             plan.Describe(_prices.Source.Described).Row?.Fields?.Select(it => it.Schema.Type));
+    }
+
+    [Fact]
+    public async Task ADecimalBecomesTheNearestDouble()
+    {
+        var random = new Random(1);
+        for (var scale = 0; scale <= 24; scale++)
+        {
+            var table = new RuledTable("t", hasKey: true, "id integer!", $"n numeric(38,{scale})");
+            var plan = table.PlanOf(casts: ["column t.n to double"]);
+            for (var digits = 1; digits <= 15; digits++)
+            {
+                var unscaled = random.NextInt64((long)Math.Pow(10, digits));
+                var text = new decimal((int)unscaled, (int)(unscaled >> 32), 0, digits % 2 == 0, (byte)scale)
+                    .ToString(CultureInfo.InvariantCulture);
+
+                var row = await table.WrittenAsync(plan, table.Source.Insert($"{digits}", text));
+
+                Assert.Equal(double.Parse(text, CultureInfo.InvariantCulture), (double)ValueOf(row)!["after"]!["n"]!);
+            }
+        }
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System.Globalization;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Rules;
+using Millrace.Schemas.Changes;
 using static Millrace.Unit.Connect.Pipelines.Rules.RuledTable;
 
 namespace Millrace.Unit.Connect.Pipelines.Rules;
@@ -40,6 +41,17 @@ public sealed class FilterTests
             Assert.Equal(source.Where(it => it.Value > 5).Select(it => $"{it.Key} {it.Value}").Order(),
                 target.Lines("id", "n"));
         }
+    }
+
+    [Fact]
+    public async Task TheDeleteOfARowThatLeavesKeepsItsVerbatimValues()
+    {
+        var table = new RuledTable("t", hasKey: true, "id integer!", "n integer", "amount numeric(6,2)!");
+        table.Source.Insert("1", "7", "NaN");
+
+        var delete = await table.WrittenAsync(table.PlanOf(where: "n > 5"), table.Source.Update("1", "n", "1"));
+
+        Assert.Equal("""{"amount":"NaN"}""", HeaderOf(delete, ChangeReader.VerbatimHeader));
     }
 
     [Theory]

@@ -103,6 +103,31 @@ public sealed class PseudonymTests
     }
 
     [Fact]
+    public async Task ATombstoneLosesTheApplicationsContextToo()
+    {
+        var plan = _people.PlanOf(["people.born:year"]);
+        _people.Source.Insert("Ann", "1990-05-17");
+        var delete = (await _people.EntriesOfAsync(_people.Source.Delete("Ann")))[0].Row!;
+        var tombstone = new ChangeEntry(
+            _people.Names, delete with { Value = default, Headers = [new(ContextHeaders.Context, [.. "Ann"u8])] });
+
+        foreach (var entry in new[] { tombstone, tombstone with { Record = tombstone.Record } })
+            Assert.Empty(new PlanRunner().Apply(plan, entry).Entry!.Record.Headers);
+    }
+
+    [Fact]
+    public async Task AChangeWithoutAKeyLeavesTheSchemaOfLaterKeys()
+    {
+        var accounts = new RuledTable("accounts", hasKey: true, "id integer!");
+        var (plan, runner) = (accounts.PlanOf(["accounts.id:hmac"]), new PlanRunner());
+        var insert = Assert.Single(await accounts.EntriesOfAsync(accounts.Source.Insert("1")));
+
+        runner.Apply(plan, new ChangeEntry(accounts.Names, insert.Row! with { Key = default }));
+
+        Assert.Equal(TextOf(new PlanRunner().Apply(plan, insert).Entry), TextOf(runner.Apply(plan, insert).Entry));
+    }
+
+    [Fact]
     public async Task ATableWithoutHiddenColumnsIsNotRewritten()
     {
         var entry = Assert.Single(await _people.EntriesOfAsync(_people.Source.Insert("Ann", "1990-05-17")));
