@@ -44,6 +44,7 @@ internal static class Clusters
     {
         foreach (var node in cluster.Nodes)
         {
+            node.Settings.Remove("log.dirs"); // The launcher formats any other folder again at each start.
             node.PeerCommand =
             [
                 "env", $"JVM={Plan.KafkaJvm}", Peers.Program("kafka-cluster"), "node",

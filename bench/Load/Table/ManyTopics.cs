@@ -12,18 +12,15 @@ namespace Millrace.Load.Table;
 internal sealed class ManyTopics(MillraceCluster cluster, int partitions) : IDisposable
 {
     private const int PerTopic = 10;
-    private const int TopicsPerRequest = 100;
+    private const int TopicsPerRequest = 100, TopicsPerProducer = 1000;
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
     private readonly string[] _names =
         [.. Enumerable.Range(0, partitions / PerTopic).Select(index => $"of-{partitions}-{index}")];
 
-    private readonly IProducer<Null, byte[]> _producer = new ProducerBuilder<Null, byte[]>(new ProducerConfig
-    {
-        BootstrapServers = cluster.Bootstrap,
-        EnableIdempotence = true,
-        QueueBufferingMaxMessages = 0,
-    }).SetLogHandler((_, _) => { }).Build();
+    /// <summary>librdkafka's time for a request grows with its partitions, so each has only some of the topics.
+    /// </summary>
+    private readonly List<IProducer<Null, byte[]>> _producers = [];
 
     private long _written;
 
@@ -31,7 +28,8 @@ internal sealed class ManyTopics(MillraceCluster cluster, int partitions) : IDis
 
     public async Task CreateAsync()
     {
-        using var admin = new DependentAdminClientBuilder(_producer.Handle).Build();
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = cluster.Bootstrap })
+            .SetLogHandler((_, _) => { }).Build();
         foreach (var names in _names.Chunk(TopicsPerRequest))
         {
             await admin.CreateTopicsAsync(names.Select(name => new TopicSpecification
@@ -49,11 +47,18 @@ internal sealed class ManyTopics(MillraceCluster cluster, int partitions) : IDis
     public async Task WriteAsync()
     {
         var message = new Message<Null, byte[]> { Value = new byte[100] };
-        var results = await Task.WhenAll(
-            from name in _names
-            from index in Enumerable.Range(0, PerTopic)
-            select _producer.ProduceAsync(new Confluent.Kafka.TopicPartition(name, index), message, Cancellation));
-        Assert.All(results, result => Assert.Equal(_written, result.Offset.Value));
+        foreach (var (turn, names) in _names.Chunk(TopicsPerProducer).Index())
+        {
+            if (turn == _producers.Count)
+                _producers.Add(NewProducer());
+            var results = await Task.WhenAll(
+                from name in names
+                from index in Enumerable.Range(0, PerTopic)
+                select _producers[turn].ProduceAsync(
+                    new Confluent.Kafka.TopicPartition(name, index), message, Cancellation));
+            Assert.All(results, result => Assert.Equal(_written, result.Offset.Value));
+        }
+
         _written++;
     }
 
@@ -94,5 +99,12 @@ internal sealed class ManyTopics(MillraceCluster cluster, int partitions) : IDis
             .Count(it => it.LeaderId >= 0 && it.IsrNodes.Count == size) == names.Length * PerTopic;
     }
 
-    public void Dispose() => _producer.Dispose();
+    public void Dispose() => _producers.ForEach(producer => producer.Dispose());
+
+    private IProducer<Null, byte[]> NewProducer() => new ProducerBuilder<Null, byte[]>(new ProducerConfig
+    {
+        BootstrapServers = cluster.Bootstrap,
+        EnableIdempotence = true,
+        QueueBufferingMaxMessages = 0,
+    }).SetLogHandler((_, _) => { }).Build();
 }

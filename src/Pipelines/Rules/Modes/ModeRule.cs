@@ -28,7 +28,9 @@ internal sealed class ModeRule(ModeTables tables, TargetContext context) : ILook
     {
         await tables.TrimAsync(cancellation);
         var events = new List<ChangeEntry>();
-        var waiting = new List<TypedChange>();
+
+        // They are read late, so that their typed forms die young and the collector copies none.
+        var waiting = new List<ChangeEntry>();
         foreach (var change in changes)
         {
             change.End = null; // No transaction ends within the reordered events.
@@ -45,7 +47,7 @@ internal sealed class ModeRule(ModeTables tables, TargetContext context) : ILook
             }
             else if (!tables.Copying.Contains(table.FullName))
             {
-                waiting.Add(tables.Changes.Read(change));
+                waiting.Add(change);
             }
         }
 
@@ -55,13 +57,17 @@ internal sealed class ModeRule(ModeTables tables, TargetContext context) : ILook
         async Task AddWaitingAsync()
         {
             foreach (var rows in waiting.GroupBy(it => it.Table))
-                await AddAsync(rows.Key, rows, waiting, events, cancellation);
+            {
+                var table = rows.Key ?? throw new InvalidOperationException("Only the changes of tables wait.");
+                await AddAsync(
+                    table, rows.Select(tables.Changes.Read), waiting.Select(tables.Changes.Read), events, cancellation);
+            }
             waiting.Clear();
         }
     }
 
     /// <param name="all">The waiting changes of all tables.</param>
-    private async Task AddAsync(JournalTable table, IEnumerable<TypedChange> rows, List<TypedChange> all,
+    private async Task AddAsync(JournalTable table, IEnumerable<TypedChange> rows, IEnumerable<TypedChange> all,
         List<ChangeEntry> events, CancellationToken cancellation)
     {
         var name = table.FullName;
