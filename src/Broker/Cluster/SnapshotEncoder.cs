@@ -1,5 +1,4 @@
 using Millrace.Core.Controller;
-using Millrace.Core.Model;
 
 namespace Millrace.Broker.Cluster;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Confluent.Kafka;
+using Confluent.Kafka.Admin;
 using Millrace.Shared;
 using Millrace.Shared.Sequences;
 
@@ -139,6 +140,9 @@ internal sealed class LibrdkafkaRun(string bootstrap, IAdminClient admin, string
                 Until(() => Describe(step.Group) == wanted, () => $"the group stays at {Describe(step.Group)}");
                 break;
             default:
+                // This protocol's Close waits for its leave only for a heartbeat interval, which is 100 ms here.
+                if (step.Group == Sequence.Consumer)
+                    Until(() => DescriptionOf(step.Group).Members is [], () => "the group keeps a member");
                 Wait(admin.DeleteGroupsAsync([prefix + step.Group]));
                 break;
         }
@@ -151,10 +155,12 @@ internal sealed class LibrdkafkaRun(string bootstrap, IAdminClient admin, string
         var partitions = members.Sum(member => member.Partitions);
         if (partitions == 0)
             return new Holdings(ConsumerGroupState.Unknown, 0, 0); // The group may not exist yet.
-        var group = admin.DescribeConsumerGroupsAsync([prefix + kind]).GetAwaiter().GetResult()
-            .ConsumerGroupDescriptions[0];
+        var group = DescriptionOf(kind);
         return new Holdings(group.State, group.Members.Count, partitions);
     }
+
+    private ConsumerGroupDescription DescriptionOf(string kind) =>
+        admin.DescribeConsumerGroupsAsync([prefix + kind]).GetAwaiter().GetResult().ConsumerGroupDescriptions[0];
 
     private string Read(string topic, int partitions)
     {
