@@ -1,6 +1,5 @@
 using Confluent.Kafka;
 using Millrace.Admin;
-using Millrace.Bench.Compare;
 using Millrace.Shared;
 
 namespace Millrace.Load.Table;
