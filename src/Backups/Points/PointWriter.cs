@@ -79,6 +79,7 @@ internal sealed class PointWriter(
     private async Task<StoreRoot> StoreAsync(StoreRoot before, RestorePoint point, DateTimeOffset time)
     {
         var repairs = before.Point is { } last && (last.RepairsOlderSinks ?? await IsFromRepairingReleaseAsync(last));
+        await ownership.ConfirmAsync(); // The wait for the uploads may have outlasted a restore.
         var stored = await store.WriteAsync(BackupStore.Points, before.Point, point with { Time = time }, time);
         var next = stored with { LeftOut = point.DescribeLeftOut(), RepairsOlderSinks = repairs };
         return await CommitAsync(before, next);
