@@ -3,7 +3,7 @@ using Millrace.Core.Controller;
 namespace Millrace.Broker.Cluster;
 
 /// <summary>
-/// Encodes a large snapshot on another loop, so that the loop of the metadata's files goes on meanwhile. A later
+/// Encodes a large snapshot on another loop, so that the loop of the metadata's files continues meanwhile. A later
 /// snapshot replaces one that is not begun yet, so they never pile up. Owned by the files' loop.
 /// </summary>
 /// <param name="computing">A loop that nothing urgent waits for.</param>
