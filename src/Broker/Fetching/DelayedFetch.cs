@@ -37,6 +37,9 @@ internal sealed class DelayedFetch : IAppendListener, IAbandonable, IRecyclable
     /// <summary>The partitions to watch. Fill the list before <see cref="Wait"/>.</summary>
     public List<Partition> Partitions => _partitions;
 
+    /// <summary>The session's other partitions, if it has set any aside. Set it before <see cref="Wait"/>.</summary>
+    public IdlePartitions? Idle { get; set; }
+
     public bool IsFollower { get; private set; }
 
     public void Wait(Fetch fetch, PendingRequest pending, Instant deadline)
@@ -50,6 +53,7 @@ internal sealed class DelayedFetch : IAppendListener, IAbandonable, IRecyclable
         _loop = pending.Loop;
         foreach (var partition in _partitions)
             partition.Listen(this); // It may call back at once, from another thread.
+        Idle?.Listen(this);
 
         // Read again to catch appends between the first read and the registration.
         Look(isLast: false);
@@ -69,11 +73,13 @@ internal sealed class DelayedFetch : IAppendListener, IAbandonable, IRecyclable
         _timer!.Cancel();
         foreach (var partition in _partitions)
             partition.Unlisten(this);
+        Idle?.Unlisten(this);
     }
 
     public void Clear()
     {
         Abandon();
+        Idle = null;
         if (_partitions.Count > MaxKeptPartitions)
             _partitions = [];
         else

@@ -78,6 +78,7 @@ internal sealed class Fetch : IRecyclable
         {
             Resolve(_session);
             _session.AddReplicas(delayed.Partitions);
+            delayed.Idle = _session.Idle;
         }
 
         delayed.Wait(this, _pending, _pending.Loop.Steady + _request.MaxWaitMs);
@@ -133,12 +134,13 @@ internal sealed class Fetch : IRecyclable
     private void Run(FetchSession session, int epoch)
     {
         (_session, _epoch) = (session, epoch);
-        if (IsFollower)
-            ReportPositions(session);
+        var hasReported = IsFollower && TryReportPositions(session);
         Prefetch? prefetch;
         lock (session.Gate)
         {
             Resolve(session);
+            if (hasReported && !_isFull)
+                session.SetAsideIdle(FetchReader.ReplicaIdOf(_request), _pending.Loop.Steady);
             prefetch = Prefetch.For(session, _pending, Math.Clamp(_request.MaxBytes, 0, _maxBytes));
         }
 
@@ -152,11 +154,11 @@ internal sealed class Fetch : IRecyclable
     /// Tells the leaders how far the follower is. That commits records, so no lock is held, and only the registered
     /// process counts: a tool that borrows a broker's id lacks its epoch.
     /// </summary>
-    private void ReportPositions(FetchSession session)
+    private bool TryReportPositions(FetchSession session)
     {
         var (id, brokerEpoch) = (FetchReader.ReplicaIdOf(_request), _request.ReplicaState.ReplicaEpoch);
         if (Topics.Image.Brokers.Find(id) is not { } broker || broker.Epoch != brokerEpoch)
-            return;
+            return false;
         lock (session.Gate)
         {
             Resolve(session);
@@ -182,6 +184,7 @@ internal sealed class Fetch : IRecyclable
         }
 
         _unreported = RecycledList.EmptiedValues(_unreported);
+        return true;
     }
 
     private FetchResponse? Look(FetchSession session, bool isLast)

@@ -28,13 +28,14 @@ internal readonly record struct WantedRecords(
 /// <summary>
 /// A partition in a fetch: the client's position and, in a session, the offsets last sent to the client.
 /// </summary>
-internal sealed class FetchPartition : IRecyclable
+internal sealed class FetchPartition : IRecyclable, IAppendListener
 {
     private const int NameCharactersPerUnit = 64;
 
     private Offset _sentHighWatermark = Offset.None;
     private Offset _sentLogStartOffset = Offset.None;
     private bool _isNamedById;
+    private IdlePartitions? _idle;
 
     public FetchKey Key { get; private set; }
 
@@ -47,6 +48,12 @@ internal sealed class FetchPartition : IRecyclable
     /// <summary>Whether the partition returned records and must still be moved to the end of the session.</summary>
     public bool HasGot { get; set; }
 
+    /// <summary>Whether its session has set it aside, so that no fetch looks at it.</summary>
+    public bool IsSetAside { get; set; }
+
+    /// <summary>Whether its next change must be queued. <see cref="IdlePartitions"/> owns this.</summary>
+    public bool IsWatched { get; set; }
+
     /// <summary>The local replica; null if there is none.</summary>
     public Partition? Replica { get; private set; }
 
@@ -56,7 +63,13 @@ internal sealed class FetchPartition : IRecyclable
     /// <summary>The partition's share of the session cache's memory: 1 for a typical topic name.</summary>
     public int Weight => 1 + (Key.Topic.Length / NameCharactersPerUnit);
 
+    bool IAppendListener.IsFollower => true;
+
     private bool WasKnown { get; set; }
+
+    /// <summary>Whether a follower has all records and offsets, and the leader knows that.</summary>
+    private bool IsIdle => IsReported && _sentHighWatermark.Value == Wanted.FetchOffset
+        && Replica?.IsIdleAt(_sentLogStartOffset, _sentHighWatermark) == true;
 
     /// <summary>Initializes this object for a partition.</summary>
     public void Begin(FetchKey key, bool isNamedById, WantedRecords wanted) =>
@@ -90,6 +103,19 @@ internal sealed class FetchPartition : IRecyclable
             : LocalReplicas.WhyMissing(topic, Key.Partition);
         IsReported = false;
     }
+
+    /// <summary>Returns true if the partition is idle. Its next change is then reported.</summary>
+    public bool TrySetAside(IdlePartitions idle, int follower)
+    {
+        if (!IsIdle)
+            return false;
+        _idle = idle;
+        idle.Watch(this);
+        Replica!.ListenFor(follower, this);
+        return IsSetAside = IsIdle; // An append may have come before the registration.
+    }
+
+    void IAppendListener.OnAppended() => _idle!.OnChanged(this);
 
     /// <summary>Whether a follower has yet to learn the high watermark (KIP-1166) or the log start.</summary>
     public bool HasCommitNews(in FetchedPartition found) =>

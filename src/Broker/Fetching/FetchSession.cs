@@ -11,16 +11,21 @@ namespace Millrace.Broker.Fetching;
 /// 1. Each key occurs once.
 /// 2. Partitions that returned records move after those that did not.
 /// 3. Only a change to the session allocates memory.
+/// 4. A follower's idle partitions are set aside until they change, so a fetch costs what its active partitions cost.
 /// </summary>
 internal sealed class FetchSession : IRecyclable
 {
     private const int MaxKeptPartitions = 256;
+
+    /// <summary>Finds what notifies no listener, such as a log start that retention has moved.</summary>
+    private const int ReviewMs = 5000;
 
     private Dictionary<FetchKey, FetchPartition> _byKey = [];
     private List<FetchPartition> _partitions = [];
     private List<FetchPartition> _behind = [];
     private object? _resolvedBy;
     private FetchAccess _resolvedFor;
+    private Instant _reviewAt;
 
     /// <summary>Held while the session is read or changed; never while waiting.</summary>
     public Lock Gate { get; } = new();
@@ -38,13 +43,16 @@ internal sealed class FetchSession : IRecyclable
     /// <summary>The principal that created the session; for any other it does not exist.</summary>
     public KafkaPrincipal? Owner { get; set; }
 
-    public int Count => _partitions.Count;
+    public int Count => _byKey.Count;
 
     /// <summary>The session's share of the cache's memory.</summary>
     public long Weight { get; private set; }
 
-    /// <summary>The partitions in read order.</summary>
+    /// <summary>The partitions in read order, without those that are set aside.</summary>
     public List<FetchPartition> Partitions => _partitions;
+
+    /// <summary>Null until <see cref="SetAsideIdle"/> is used, which only a cached session may do.</summary>
+    public IdlePartitions? Idle { get; private set; }
 
     /// <summary>Applies the request's added, changed and forgotten partitions.</summary>
     public void Update(FetchRequest request)
@@ -62,7 +70,8 @@ internal sealed class FetchSession : IRecyclable
             {
                 if (_byKey.Remove(new FetchKey(topic.Topic, topic.TopicId, partition), out var forgotten))
                 {
-                    isShorter = true;
+                    isShorter |= !forgotten.IsSetAside;
+                    forgotten.IsSetAside = false;
                     Weight -= forgotten.Weight;
                 }
             }
@@ -80,13 +89,16 @@ internal sealed class FetchSession : IRecyclable
 
     /// <summary>
     /// Looks up and authorizes all partitions if the topics or permissions have changed, or if one is missing, because
-    /// its log may open later.
+    /// its log may open later. It also takes back the idle partitions that have changed.
     /// </summary>
     public void Resolve(LocalReplicas topics, in FetchAccess access, in RequestHeader request)
     {
+        while (Idle?.TakeChanged() is { } changed)
+            TakeBack(changed);
         var generation = topics.Generation;
         if (_resolvedBy == generation && _resolvedFor == access)
             return;
+        TakeBackAll();
         foreach (var partition in _partitions)
         {
             if (access.Permissions is null || access.Permits(request, partition.NameIn(topics)))
@@ -97,6 +109,27 @@ internal sealed class FetchSession : IRecyclable
 
         _resolvedFor = access;
         _resolvedBy = _partitions.TrueForAll(partition => partition.Replica is not null) ? generation : null;
+    }
+
+    /// <summary>Call it once the leaders know the follower's positions. Now and then it takes all back.</summary>
+    public void SetAsideIdle(int follower, Instant now)
+    {
+        if (now >= _reviewAt)
+        {
+            _reviewAt = now + ReviewMs;
+            TakeBackAll();
+            return;
+        }
+
+        Idle ??= new();
+        var active = 0;
+        for (var i = 0; i < _partitions.Count; i++)
+        {
+            if (!_partitions[i].TrySetAside(Idle, follower))
+                _partitions[active++] = _partitions[i];
+        }
+
+        _partitions.RemoveRange(active, _partitions.Count - active);
     }
 
     /// <summary>Adds the session's local replicas to the list. Call <see cref="Resolve"/> first.</summary>
@@ -149,11 +182,27 @@ internal sealed class FetchSession : IRecyclable
         Recycled<FetchSession>.Give(this);
     }
 
+    private void TakeBackAll()
+    {
+        if (_partitions.Count == _byKey.Count)
+            return;
+        foreach (var partition in _byKey.Values)
+            TakeBack(partition);
+    }
+
+    private void TakeBack(FetchPartition partition)
+    {
+        if (partition.IsSetAside)
+            _partitions.Add(partition);
+        partition.IsSetAside = false;
+    }
+
     private void Set(FetchKey key, WantedRecords wanted)
     {
         if (_byKey.TryGetValue(key, out var present))
         {
             present.Update(wanted);
+            TakeBack(present);
             return;
         }
 

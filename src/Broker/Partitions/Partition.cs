@@ -35,8 +35,6 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
     private const long CheckpointBytes = 32 << 20;
 
     private readonly Lock _lock = new();
-    private readonly Lock _readersLock = new();
-    private readonly HashSet<IAppendListener> _listeners = [];
     private PartitionLog? _log = log;
     private List<IFlushListener>? _flushWaiters;
     private int _isFailureLogged;
@@ -384,19 +382,6 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
     /// <summary>Counts record bytes sent to a client. Thread-safe.</summary>
     public void OnFetched(int bytes) => Interlocked.Add(ref _fetchedBytes, bytes);
 
-    /// <summary>Registers <paramref name="listener"/> to be notified whenever records become visible.</summary>
-    public void Listen(IAppendListener listener)
-    {
-        lock (_readersLock)
-            _listeners.Add(listener);
-    }
-
-    public void Unlisten(IAppendListener listener)
-    {
-        lock (_readersLock)
-            _listeners.Remove(listener);
-    }
-
     /// <summary>Closes a replica that is being deleted, and fails its waiters.</summary>
     public void Close()
     {
@@ -419,21 +404,5 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
         if ((Log.Failure is not null && Volatile.Read(ref _isFailureLogged) == 0)
             || Log.IsDiskFull != (Volatile.Read(ref _isFullLogged) == 1))
             flushQueue.Enqueue(this);
-    }
-
-    public void NotifyListeners(bool onlyFollowers = false)
-    {
-        // A listener that registers too late to be seen here must see the new high watermark.
-        Interlocked.MemoryBarrier();
-        if (_listeners.Count == 0)
-            return;
-        lock (_readersLock)
-        {
-            foreach (var listener in _listeners)
-            {
-                if (!onlyFollowers || listener.IsFollower)
-                    listener.OnAppended();
-            }
-        }
     }
 }
