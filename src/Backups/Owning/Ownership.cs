@@ -50,12 +50,17 @@ internal sealed class Ownership(
 
     private TimeProvider Time => store.Time;
 
+    /// <summary>A directory can lose its mount at any moment, and would then take the writes without an error.
+    /// </summary>
+    private TimeSpan Reuse =>
+        store.Objects.Url.StartsWith("file:", StringComparison.Ordinal) ? TimeSpan.Zero : Validity;
+
     public static string FingerprintOf(string directory) =>
         Native.IdentityOf(Path.Combine(directory, DataDirectory.MetaPropertiesName));
 
     /// <summary>Callers that come together share one request, and its failure.</summary>
     /// <exception cref="IOException">This broker may not write, or the store does not say so.</exception>
-    public Task<StoreRoot> ConfirmAsync() => _confirmation is { } recent && recent.IsCurrent(Time)
+    public Task<StoreRoot> ConfirmAsync() => _confirmation is { } recent && recent.IsCurrent(Time, Reuse)
         ? recent.Root
         : (_confirmation = new(Time.GetTimestamp(), Time.GetUtcNow(), ReadAsync())).Root;
 
@@ -147,7 +152,7 @@ internal sealed class Ownership(
     /// <summary>The steady clock stands still while a machine is suspended, so the wall clock counts too.</summary>
     private sealed record Confirmation(long Ticks, DateTimeOffset At, Task<StoreRoot> Root)
     {
-        public bool IsCurrent(TimeProvider time) =>
-            !Root.IsCompleted || (time.GetElapsedTime(Ticks) < Validity && time.GetUtcNow() - At < Validity);
+        public bool IsCurrent(TimeProvider time, TimeSpan reuse) =>
+            !Root.IsCompleted || (time.GetElapsedTime(Ticks) < reuse && time.GetUtcNow() - At < reuse);
     }
 }
