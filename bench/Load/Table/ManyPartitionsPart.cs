@@ -121,7 +121,7 @@ internal static class ManyPartitionsPart
         [
             new(Stop, stop), new(Start, start),
             new(IdleCpu, 100 * (cluster.CpuSeconds() - before) / Aftermath.TotalSeconds),
-            new(Memory, cluster.Pids().Sum(pid => ProcessUsage.Of(pid)!.RssBytes) / 1e6),
+            new(Memory, cluster.Pids().Sum(pid => ProcessUsage.Of(pid)?.RssBytes ?? 0) / 1e6),
         ];
     }
 
