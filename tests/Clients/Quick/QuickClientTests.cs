@@ -1,6 +1,7 @@
 using System.Globalization;
 using Confluent.Kafka;
 using Millrace.Integration.Connect;
+using Millrace.Integration.Faults;
 using Millrace.Shared;
 using Millrace.Shared.Sequences;
 
@@ -17,6 +18,9 @@ public sealed class QuickClientTests(ITestOutputHelper output)
     private const int ShortForm = 16;
     private const int LongForm = 200;
     private const int AtOnce = 16;
+
+    /// <summary>On a fast disk and busy cores, a request's effects are complete before the next one arrives.</summary>
+    private const int FlushDelayMs = 10;
 
     private static readonly string[] Settings =
     [
@@ -102,6 +106,7 @@ public sealed class QuickClientTests(ITestOutputHelper output)
 
         await using var server = await MillraceServer.Start(
             [.. Settings.SelectMany(setting => (string[])["--set", setting])]);
+        await using var slowDisk = await Strace.SlowFlushes(server, FlushDelayMs);
         await using var kafka = Variable("MILLRACE_ALONE", 0) == 0 ? await PeerKafka.StartAsync(Settings) : null;
         var outcomes = await Task.WhenAll(
             run(server.Bootstrap, sequences),

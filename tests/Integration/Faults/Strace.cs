@@ -10,6 +10,7 @@ namespace Millrace.Integration.Faults;
 internal sealed class Strace : IAsyncDisposable
 {
     private const string Injected = "(INJECTED)";
+    private const string Flushes = "fsync,fdatasync,syncfs";
 
     private readonly ChildProcess _process;
     private readonly FileInfo _calls;
@@ -40,10 +41,13 @@ internal sealed class Strace : IAsyncDisposable
             .. files.Select(file => $"--trace-path={file}"),
         ]);
 
+    /// <summary>From its return on, each flush takes this much longer.</summary>
+    public static Task<Strace> SlowFlushes(MillraceServer server, int delayMs) =>
+        Attach(server.Process.Id, ["-e", $"trace={Flushes}", "-e", $"inject={Flushes}:delay_enter={delayMs * 1000}"]);
+
     /// <summary>From its return on, every flush of the node and of its etcd member hangs until disposal.</summary>
     public static Task<Strace> HangDisk(ClusterNode node)
     {
-        const string Flushes = "fsync,fdatasync,syncfs";
         var children = Directory.GetDirectories($"/proc/{node.Process.Id}/task").SelectMany(ChildrenOf);
         return Attach(
             node.Process.Id,
