@@ -25,7 +25,7 @@ internal sealed partial class ReplicaFetcher
 
     /// <summary>
     /// More logs than this take long to open, so no round waits for them, and they join the session in groups. Each
-    /// request costs the leader time for every partition of the session.
+    /// addition costs the leader time for every partition of the session.
     /// </summary>
     private const int FewOpening = 64;
 
