@@ -23,6 +23,7 @@ internal sealed class FetchSession : IRecyclable
     private Dictionary<FetchKey, FetchPartition> _byKey = [];
     private List<FetchPartition> _partitions = [];
     private List<FetchPartition> _behind = [];
+    private List<FetchPartition>? _takenBack;
     private object? _resolvedBy;
     private FetchAccess _resolvedFor;
     private Instant _reviewAt;
@@ -63,6 +64,7 @@ internal sealed class FetchSession : IRecyclable
                 Set(new FetchKey(topic.Topic, topic.TopicId, wanted.Partition), WantedRecords.Of(wanted));
         }
 
+        PutTakenBackFirst();
         var isShorter = false;
         foreach (var topic in request.ForgottenTopicsData)
         {
@@ -95,6 +97,7 @@ internal sealed class FetchSession : IRecyclable
     {
         while (Idle?.TakeChanged() is { } changed)
             TakeBack(changed);
+        PutTakenBackFirst();
         var generation = topics.Generation;
         if (_resolvedBy == generation && _resolvedFor == access)
             return;
@@ -188,13 +191,23 @@ internal sealed class FetchSession : IRecyclable
             return;
         foreach (var partition in _byKey.Values)
             TakeBack(partition);
+        PutTakenBackFirst();
     }
 
     private void TakeBack(FetchPartition partition)
     {
         if (partition.IsSetAside)
-            _partitions.Add(partition);
+            (_takenBack ??= []).Add(partition);
         partition.IsSetAside = false;
+    }
+
+    /// <summary>They have returned no records lately, so they must not wait behind the others' backlog.</summary>
+    private void PutTakenBackFirst()
+    {
+        if (_takenBack is not { Count: > 0 })
+            return;
+        _partitions.InsertRange(0, _takenBack);
+        _takenBack.Clear();
     }
 
     private void Set(FetchKey key, WantedRecords wanted)

@@ -80,6 +80,7 @@ internal sealed partial class Partition
             : ErrorCode.NotLeaderOrFollower);
         if (isNewEpoch)
             NotifyListeners();
+        DropFormerFollowers();
         if (_leader is { IsSole: false } && DurableOffset < EndIfOpen)
             flushQueue.Enqueue(this);
     }

@@ -63,4 +63,22 @@ internal sealed partial class Partition
             }
         }
     }
+
+    /// <summary>No new session replaces the listener of a node that no longer follows this replica.</summary>
+    private void DropFormerFollowers()
+    {
+        lock (_readersLock)
+        {
+            if (_listenerOfFollower is null)
+                return;
+            foreach (var (follower, listener) in _listenerOfFollower)
+            {
+                if (Follower(follower) is not null)
+                    continue;
+                _listenerOfFollower.Remove(follower);
+                _listeners.Remove(listener);
+                listener.OnAppended();
+            }
+        }
+    }
 }

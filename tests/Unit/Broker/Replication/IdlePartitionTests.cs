@@ -1,4 +1,6 @@
+using Millrace.Broker.Fetching;
 using Millrace.Core.Model;
+using Millrace.Protocol.Messages;
 using Millrace.Unit.Core.Log;
 
 namespace Millrace.Unit.Broker.Replication;
@@ -25,6 +27,29 @@ public sealed class IdlePartitionTests
 
             Assert.InRange(topic.Cluster.RunUntil(() => response() is not null), 0, PromptMs);
         }
+    }
+
+    [Fact]
+    public void AnIdlePartitionIsSetAsideAndComesFirstWhenItChanges()
+    {
+        const int Follower = 9;
+        var (topic, session) = (new ReplicatedTopic(partitions: 2), new FetchSession { UsesTopicIds = true });
+        session.IsOfFollower = true;
+        session.Update(new FetchRequest
+        {
+            Topics = [new() { TopicId = topic.Id, Partitions = [new() { Partition = 0 }, new() { Partition = 1 }] }],
+        });
+        session.Resolve(topic[1].Parts.Topics, default, default);
+        session.Partitions[0].MarkSent(new() { HighWatermark = Offset.Zero, LogStartOffset = Offset.Zero });
+        session.Partitions[0].IsReported = true;
+
+        session.SetAsideIdle(Follower, new Instant(1)); // The first call is a review.
+        session.SetAsideIdle(Follower, new Instant(2));
+        Assert.Equal([1], session.Partitions.Select(partition => partition.Key.Partition));
+
+        topic.Produce(1, "a");
+        session.Resolve(topic[1].Parts.Topics, default, default);
+        Assert.Equal([0, 1], session.Partitions.Select(partition => partition.Key.Partition));
     }
 
     [Fact]
