@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Tasks;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 
@@ -13,7 +14,22 @@ namespace Millrace.Connect.Http.Search;
 internal sealed class IndexMapping(SearchClient client, string index, SinkContext context)
 {
     private const int MaxSchemas = 1000;
+
+    /// <summary>The metadata fields of OpenSearch and Elasticsearch.</summary>
+    private static readonly string[] OwnNames =
+    [
+        "_data_stream_timestamp", "_doc_count", "_feature", "_field_names", "_id", "_ignored", "_ignored_source",
+        "_index", "_nested_path", "_routing", "_seq_no", "_size", "_source", "_tier", "_tsid", "_type", "_version",
+    ];
     private readonly Loss _allowed = context.Config.AllowedLosses;
+
+    /// <summary>
+    /// Whether the rows are a pipeline's flattened documents. Each has the types of its own values, and the next may
+    /// have a fraction where this one has an integer.
+    /// </summary>
+    private readonly bool _hasDocuments =
+        SinkPipeline.FlattensDocuments(context.Config) && context.Config[SearchProperties.Managed];
+
     private readonly string _path = $"{Uri.EscapeDataString(index)}/_mapping";
     private readonly Dictionary<Schema, Mapped> _known = new(ReferenceEqualityComparer.Instance);
 
@@ -27,12 +43,15 @@ internal sealed class IndexMapping(SearchClient client, string index, SinkContex
     /// <summary>The dimensions of the vectors, as a table's definition states them.</summary>
     public Dictionary<string, int> Vectors { get; init; } = [];
 
+    /// <summary>Whether a document can have a field of this name beside any others. A dot makes an object.</summary>
+    public static bool TakesName(string name) => !name.Contains('.') && !OwnNames.Contains(name);
+
     /// <summary>Maps and checks the fields of a record that has a schema. Returns it with its JSON as objects.
     /// </summary>
     /// <exception cref="SinkRecordException">The index would search a value as another.</exception>
     public async ValueTask<SinkRecord> PrepareAsync(SinkRecord record, CancellationToken cancellation)
     {
-        if (record.Row is not { Schema: { IsInferred: false } schema } row)
+        if (record.Row is not { Schema: var schema } row || (schema.IsInferred && !_hasDocuments))
             return record;
 
         // The name may be an alias that leads to another index now, so the mapping is also read before a refusal.
@@ -206,6 +225,8 @@ internal sealed class IndexMapping(SearchClient client, string index, SinkContex
     private JsonObject? MappingOf(Schema schema) => schema.Logical.Kind switch
     {
         LogicalKind.Map => null,
+        _ when _hasDocuments && !schema.Logical.KeepsKind => null, // A null shows no type.
+        LogicalKind.Integer when _hasDocuments && schema.Type == "int32" => new() { ["type"] = "double" },
         LogicalKind.Boolean => new() { ["type"] = "boolean" },
         LogicalKind.Integer or LogicalKind.Duration => new() { ["type"] = "long" },
         LogicalKind.Float or LogicalKind.Decimal when schema.Type != "string" => new() { ["type"] = "double" },
@@ -224,11 +245,13 @@ internal sealed class IndexMapping(SearchClient client, string index, SinkContex
     /// </summary>
     private void Compare(DataType from, string type, string[] path, List<WholeField> fields)
     {
-        if (from.Kind is not (LogicalKind.Float or LogicalKind.Decimal))
+        var blursInteger = _hasDocuments && from is { Kind: LogicalKind.Integer, Bits: 64 } && type == "double";
+        if (from.Kind is not (LogicalKind.Float or LogicalKind.Decimal) && !blursInteger)
             return;
         if (type is "byte" or "short" or "integer" or "long")
             fields.Add(new WholeField(path, from, new DataType(LogicalKind.Integer) { Label = type }));
-        else if (type is "float" or "half_float" && from.Bits != 32 && !_allowed.HasFlag(Loss.Rounding))
+        else if ((blursInteger || (type is "float" or "half_float" && from.Bits != 32))
+            && !_allowed.HasFlag(Loss.Rounding))
             context.Found?.Invoke(new Finding("mapping_rounds", $"index {index} maps field {string.Join('.', path)} of "
                 + $"type {from} as {type}, so searches and aggregations see rounded values",
                 $"write to a new index, or add rounding to {Losses.Property}")
