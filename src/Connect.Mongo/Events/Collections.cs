@@ -31,13 +31,16 @@ internal static class Collections
     public static TableSchema SchemaOf(SourceContext context, SourceTable table)
     {
         var (names, rules) = (context.Tables.NamesOf(table), FieldRules.Of(context.Config, table.Schema, table.Name));
+        var hidden = HiddenFields.Of(context.Config, table.FullName);
         TableColumn[] row =
         [
-            new("_id", "id", Id, new(Schema.String, WriteId, "\"0\"", []), notNull: true),
+            new("_id", "id", Id, new(Schema.String, (id, output) => WriteId(id, hidden, output), "\"0\"", []),
+                notNull: true),
             new("document", "document", Document, new(Json, (bson, output) => output.String(
-                ExtendedJson.Of(BsonType.Document, bson, JsonForm.Document, rules)), "null", []), notNull: false),
+                ExtendedJson.Of(BsonType.Document, hidden is null ? bson : hidden.Apply(bson), JsonForm.Document, rules)),
+                "null", []), notNull: false),
             new("update", "update", Update,
-                new(UpdateSchema, (bson, output) => WriteUpdate(bson, rules, output), "null", []), notNull: false),
+                new(UpdateSchema, (bson, output) => WriteUpdate(bson, hidden, rules, output), "null", []), notNull: false),
         ];
         var envelope = Schema.Struct($"{names.Record}.Envelope", null, new Field("before", Json),
             new Field("after", Json), new Field("updateDescription", UpdateSchema),
@@ -61,28 +64,31 @@ internal static class Collections
             row.Add(absent);
     }
 
-    private static void WriteId(ReadOnlySpan<byte> field, JsonOutput output)
+    private static void WriteId(ReadOnlySpan<byte> field, HiddenFields? hidden, JsonOutput output)
     {
+        hidden?.RequireClear(field);
         var id = RawFields.On(field);
         output.String(ExtendedJson.Of(id.Type, id.Value, JsonForm.Key));
     }
 
-    private static void WriteUpdate(ReadOnlySpan<byte> description, FieldRules? rules, JsonOutput output)
+    private static void WriteUpdate(
+        ReadOnlySpan<byte> description, HiddenFields? hidden, FieldRules? rules, JsonOutput output)
     {
         output.Raw("{\"removedFields\":"u8);
-        WritePaths(RawFields.Find(description, "removedFields"u8).Value, rules, output);
+        WritePaths(RawFields.Find(description, "removedFields"u8).Value, hidden, rules, output);
         output.Raw(",\"updatedFields\":"u8);
         if (RawFields.Find(description, "updatedFields"u8).Document is { IsEmpty: false } updated)
-            output.String(ExtendedJson.Of(BsonType.Document, updated, JsonForm.Update, rules));
+            output.String(ExtendedJson.Of(
+                BsonType.Document, hidden is null ? updated : hidden.ApplyToUpdate(updated), JsonForm.Update, rules));
         else
             output.Null();
         output.Raw(",\"truncatedArrays\":"u8);
-        WritePaths(RawFields.Find(description, "truncatedArrays"u8).Value, rules, output);
+        WritePaths(RawFields.Find(description, "truncatedArrays"u8).Value, hidden, rules, output);
         output.Raw((byte)'}');
     }
 
     /// <summary>Writes an array of paths, or of truncated arrays with their paths; null if none remains.</summary>
-    private static void WritePaths(ReadOnlySpan<byte> array, FieldRules? rules, JsonOutput output)
+    private static void WritePaths(ReadOnlySpan<byte> array, HiddenFields? hidden, FieldRules? rules, JsonOutput output)
     {
         var start = output.Length;
         for (var items = array.IsEmpty ? default : new RawFields(array); items.Next();)
@@ -90,7 +96,7 @@ internal static class Collections
             var isTruncation = items.Type == BsonType.Document;
             var path = isTruncation ? RawFields.Find(items.Value, "field"u8).Text : items.Text;
             var changed = rules?.Follow(path).Path;
-            if (rules is not null && changed is null)
+            if ((rules is not null && changed is null) || hidden?.Shows(path) == false)
                 continue;
             output.Raw(output.Length == start ? (byte)'[' : (byte)',');
             output.Raw(isTruncation ? "{\"field\":"u8 : ""u8);

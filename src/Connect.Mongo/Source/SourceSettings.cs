@@ -93,7 +93,7 @@ internal static class SourceSettings
         [DatabaseIncludeList, DatabaseExcludeList, CollectionIncludeList, CollectionExcludeList];
 
     public static SourceProperties All { get; } =
-        new("mongodb", "io.debezium.connector.mongodb.MongoDbConnector", [.. Own, .. FieldRules.Properties])
+        new("mongodb", "io.debezium.connector.mongodb.MongoDbConnector", [.. Own, .. FieldRules.Properties, .. HiddenFields.Properties])
         {
             Relational = false,
             IsFamily = key => key.StartsWith(Filters + ".", StringComparison.Ordinal),
@@ -165,6 +165,7 @@ internal static class SourceSettings
     private static void Check(ConnectorConfig config, ConfigReport report)
     {
         report.Check(() => FieldRules.Entries(config));
+        report.Check(() => HiddenFields.Of(config, collection: ""));
         report.Check(() => CaptureScope.Of(config));
         report.Check(() => Json("cursor.pipeline", () => PipelineOf(config)));
         if (config[ConnectionString].Length > 0)

@@ -68,11 +68,18 @@ internal sealed class Selection(ConnectorConfig config, IReadOnlyDictionary<stri
     /// <summary>Documents have no columns. Their list has items database.collection.field, with wildcards.</summary>
     private bool ChangesFields(IRuleTable table)
     {
-        if (stored?.GetValueOrDefault(FieldList) is not { } before)
+        if (stored is null || !stored.ContainsKey(FieldList))
             return false;
-        var changed = ConfigText.Items(before).ToHashSet();
-        changed.SymmetricExceptWith(ConfigText.Items(Current.GetValueOrDefault(FieldList, "")));
-        return changed.Any(item => item.Contains('*', StringComparison.Ordinal)
-            || item.StartsWith($"{table.FullName}.", StringComparison.OrdinalIgnoreCase));
+        return ChangedItems(FieldList).Any(item => item.Contains('*', StringComparison.Ordinal)
+                || item.StartsWith($"{table.FullName}.", StringComparison.OrdinalIgnoreCase))
+            || Current.Keys.Where(IsColumnRule).SelectMany(ChangedItems)
+                .Any(expression => FieldPaths.MayConcern(expression, table.FullName));
+
+        HashSet<string> ChangedItems(string list)
+        {
+            var changed = ConfigText.Items(stored.GetValueOrDefault(list, "")).ToHashSet();
+            changed.SymmetricExceptWith(ConfigText.Items(Current.GetValueOrDefault(list, "")));
+            return changed;
+        }
     }
 }
