@@ -16,6 +16,9 @@ public sealed class MongoSourceScheme(string name) : SourceScheme(name)
 
     internal override IReadOnlyList<string> PasswordProperties => ["mongodb.password"];
 
+    /// <summary>Each event has the server's clock, in milliseconds.</summary>
+    internal override bool HasCommitTimes => true;
+
     internal override string Flattening => "io.debezium.connector.mongodb.transforms.ExtractNewDocumentState";
 
     /// <summary>A document that is looked up may have later changes, and so show a part of another transaction.

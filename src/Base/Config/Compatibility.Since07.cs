@@ -11,6 +11,9 @@ public sealed partial record Compatibility
     /// <summary>Whether a new reader joins its database's capture whatever tables and masks they have.</summary>
     public bool SharesOneCapture => IsAtLeast(Release.V07);
 
+    /// <summary>Whether a new pipeline gives each target the rows that PostgreSQL gets of documents.</summary>
+    public bool MakesRowsOfDocuments => IsAtLeast(Release.V07);
+
     /// <summary>Whether a server opens its SQL port on loopback without being asked.</summary>
     public bool OpensSqlPort => IsAtLeast(Release.V07);
 

@@ -14,6 +14,7 @@ public sealed class ClickHouseScheme() : TargetScheme("clickhouse")
     internal static TargetLimits Declared { get; } = new("ClickHouse")
     {
         DerivesColumns = true,
+        Columns = new(),
         FindsRows = true,
         ScansRows = true,
         TakesPrefix = true,

@@ -13,6 +13,7 @@ public sealed class BigQueryScheme() : TargetScheme("bigquery")
         HasCostlyReads = true,
         Swap = "a transaction, or a new table",
         StandIn = "a stand-in",
+        Columns = new() { TakesName = NewColumns.IsName },
         MaxDigits = 76,
         MaxTimeDigits = 6,
         Years = (1, 9999),

@@ -85,11 +85,12 @@ internal sealed class NewColumns(BigQuerySettings settings)
         _ => "STRING", // also an array in an array, as JSON
     };
 
+    public static bool IsName(string name) => name.Length is > 0 and <= 300
+        && !ReservedPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
+        && name.All(c => char.IsLetterOrDigit(c) || "_- &%=+:'<>#|".Contains(c));
+
     private static string Checked(string name, int depth) =>
         depth > MaxDepth ? throw new FieldException(name, $"BigQuery nests at most {MaxDepth} records")
-        : name.Length is 0 or > 300
-            || ReservedPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
-            || !name.All(c => char.IsLetterOrDigit(c) || "_- &%=+:'<>#|".Contains(c))
-            ? throw new FieldException(name, "BigQuery does not allow the name; set sanitizeFieldNames or rename it")
-            : name;
+        : IsName(name) ? name
+        : throw new FieldException(name, "BigQuery does not allow the name; set sanitizeFieldNames or rename it");
 }

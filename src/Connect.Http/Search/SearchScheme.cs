@@ -15,6 +15,7 @@ public sealed class SearchScheme(string name) : TargetScheme(name)
         Swap = "an alias moves",
         Alters = Alterations.Extensions | Alterations.FillColumn | Alterations.RenameColumn | Alterations.RenameTable,
         MaxKeyBytes = SearchSettings.MaxIdBytes,
+        Columns = new() { TakesName = IndexMapping.TakesName, HoldsNaN = false },
     };
 
     internal override TargetLimits Limits =>
@@ -45,6 +46,14 @@ public sealed class SearchScheme(string name) : TargetScheme(name)
             yield return new("number_as_text", "a new index compares the numbers in these JSON columns as text, so "
                 + "that a search for more than 50 finds 9 and misses 100", "for ranges, create the pipeline with "
                 + $"{SearchProperties.JsonNumbers.Name}=COLUMN.MEMBER in the target's URL");
+    }
+
+    internal override IEnumerable<Finding> CaveatsOfDocuments(ConnectorConfig sink)
+    {
+        if (sink[SearchProperties.JsonObjects] && sink[SearchProperties.JsonNumbers].Count == 0)
+            yield return new("number_as_text", "an index compares the numbers within nested documents and arrays as "
+                + "text, so that a search for more than 50 finds 9 and misses 100", "for ranges, create the pipeline "
+                + $"with {SearchProperties.JsonNumbers.Name}=FIELD.MEMBER in the target's URL");
     }
 
     internal override string PrefixOf(DatabaseUrl url) => url.Database.Length > 0 ? $"{url.Database}_" : "";

@@ -14,6 +14,7 @@ public sealed class SnowflakeScheme() : TargetScheme("snowflake")
         HasCostlyReads = true,
         Swap = "one statement replaces the rows",
         StandIn = "a stand-in",
+        Columns = new(),
         MaxDigits = SnowflakeTable.MaxDigits,
         Years = (1, 9999),
         MaxRowBytes = Channel.MaxBytes,

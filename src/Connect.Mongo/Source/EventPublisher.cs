@@ -6,6 +6,8 @@ using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Events;
+using Millrace.Connect.Transforms;
+using Millrace.Schemas.Converters;
 using MongoDB.Bson;
 
 namespace Millrace.Connect.Mongo.Source;
@@ -29,6 +31,8 @@ internal sealed class EventPublisher(MongoServer server, SourceContext context, 
     private readonly int _maxBytes = context.Config[SourceSettings.CursorOversizeHandlingMode] == "skip"
         ? context.Config[SourceSettings.CursorOversizeSkipThreshold] : int.MaxValue;
 
+    private readonly RecordHeader[] _ofLookup = JournalProperties.HasJournal(context.Config.All)
+        ? [RecordHeader.Text(DocumentEvents.LookupHeader, "true")] : [];
     private int _version;
 
     public ValueTask PublishAsync(
@@ -56,6 +60,7 @@ internal sealed class EventPublisher(MongoServer server, SourceContext context, 
 
         Fill(bson, change, id, operation);
         var lacksAfter = _after == "post_image" && operation == Operation.Update && change.After.IsEmpty;
+        _change.Context = lacksAfter || (_after == "lookup" && !change.Update.IsEmpty) ? _ofLookup : [];
         if ((lacksAfter || (_wantsBefore && operation != Operation.Create && change.Before.IsEmpty))
             && _lackImages.Add(table))
             context.Findings.Add(Preflight.NoImages(table.Schema, table.Table), context.Log);

@@ -14,6 +14,7 @@ public sealed class IcebergScheme() : TargetScheme("iceberg")
     internal static TargetLimits Declared { get; } = new("Iceberg")
     {
         DerivesColumns = true,
+        Columns = new() { TakesName = name => !name.Contains('.') }, // Readers take a dot for a member of a struct.
         FindsRows = true,
         ScansRows = true,
         TakesPrefix = true,

@@ -10,6 +10,9 @@ internal sealed class DocumentEvents(TransformOptions options)
     /// <summary>Marks an update without its document, which had been deleted when the source looked it up.</summary>
     public const string DeletedHeader = "__millrace.deleted.later";
 
+    /// <summary>In a journal: marks an update whose document was read later, and so may have later changes.</summary>
+    public const string LookupHeader = "__millrace.looked.up";
+
     /// <summary>Says what the text of an event's document leaves open about its BSON.</summary>
     public const string HintsHeader = "__millrace.bson";
 

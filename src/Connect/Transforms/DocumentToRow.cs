@@ -22,19 +22,20 @@ internal sealed partial class DocumentToRow : ITransform
     /// <summary>In a pipeline: the field that has the _id with its own type.</summary>
     public const string TypedId = "$_id";
 
+    public const string Id = "_id";
+
+    public static readonly Schema Json = Schema.String.Named("io.debezium.data.Json").AsOptional();
+
+    /// <summary>Like a number of JSON without a schema, it keeps all its digits and has no fixed scale.</summary>
+    public static readonly Schema Decimal128 =
+        Schema.Double.Named("millrace.Decimal128") with { Optional = true, IsInferred = true };
+
     /// <summary>The characters of a key column in MySQL.</summary>
     private const int MaxIdLength = 255;
-
-    private const string Id = "_id";
 
     private static readonly Field IdField = new(Id, Schema.String);
     private static readonly Schema KeySchema = Schema.Struct(RowName + "Key", null, IdField);
     private static readonly Schema LongId = Schema.String.AsOptional();
-    private static readonly Schema Json = Schema.String.Named("io.debezium.data.Json").AsOptional();
-
-    /// <summary>Like a number of JSON without a schema, it keeps all its digits and has no fixed scale.</summary>
-    private static readonly Schema Decimal128 =
-        Schema.Double.Named("millrace.Decimal128") with { Optional = true, IsInferred = true };
 
     private readonly TransformOptions _options;
     private readonly DocumentEvents _events;
@@ -69,21 +70,53 @@ internal sealed partial class DocumentToRow : ITransform
 
     /// <summary>Different ids get different texts: a string keeps its quotes if it could be taken for another type.
     /// </summary>
-    private static string IdText(string json)
+    public static string IdText(string json)
     {
         var id = DocumentText.Parse(json);
         var text = id.ValueKind switch
         {
-            JsonValueKind.String when !AmbiguousId().IsMatch(id.GetString()!) => id.GetString()!,
+            JsonValueKind.String when !LooksLikeOtherType(id.GetString()!) => id.GetString()!,
             JsonValueKind.Object when WrapperOf(id) == "$oid" => id.GetProperty("$oid").GetString()!,
             _ => json,
         };
-        return text.Length <= MaxIdLength ? text
-            : $$"""{"$sha256": "{{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))}}"}""";
+        return text.Length <= MaxIdLength ? text : HashOf(text);
+    }
+
+    public static bool LooksLikeOtherType(string id) => AmbiguousId().IsMatch(id);
+
+    /// <summary>What stands for an id that is too long for a key.</summary>
+    public static string HashOf(string id) =>
+        $$"""{"$sha256": "{{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(id)))}}"}""";
+
+    /// <summary>The outermost fields that have a value, and a name that the row does not need.</summary>
+    public static IEnumerable<JsonProperty> FieldsOf(JsonElement document)
+    {
+        HashSet<string> taken = [Id, TypedId, Document, "__deleted"]; // Sinks take a row with __deleted for a delete.
+        foreach (var member in document.EnumerateObject())
+        {
+            if (taken.Add(member.Name) && member.Value.ValueKind != JsonValueKind.Null)
+                yield return member;
+        }
+    }
+
+    /// <summary>Escapes the $ that begins a nested document's first name, which tells it from a BSON type.</summary>
+    /// <param name="hints">The text of <see cref="DocumentEvents.HintsHeader"/>.</param>
+    public static JsonElement Parse(Value document, string? hints)
+    {
+        if (hints is null)
+            return DocumentText.Parse(document.Text!);
+        var (text, copied) = (new StringBuilder(), 0);
+        foreach (var start in DocumentHint().Matches(hints)
+            .Select(hint => int.Parse(hint.Groups[1].ValueSpan, CultureInfo.InvariantCulture)).Order())
+        {
+            text.Append(Encoding.UTF8.GetString(document.Utf8.Span[copied..start])).Append("{\"\\u0024");
+            copied = start + "{\"$".Length;
+        }
+        return DocumentText.Parse(text.Append(Encoding.UTF8.GetString(document.Utf8.Span[copied..])).ToString());
     }
 
     /// <summary>A value without an exact counterpart among the types of columns stays extended JSON.</summary>
-    private static (Schema Schema, Value Value) FieldOf(JsonElement json)
+    public static (Schema Schema, Value Value) FieldOf(JsonElement json)
     {
         var typed = json.ValueKind != JsonValueKind.Object ? DocumentValues.Scalar(json) : WrapperOf(json) switch
         {
@@ -108,34 +141,18 @@ internal sealed partial class DocumentToRow : ITransform
         JsonMarshal.GetRawUtf8Value(json).StartsWith("{\"$"u8)
             ? json.EnumerateObject().First().Name : null;
 
-    /// <summary>Escapes the $ that begins a nested document's first name, which tells it from a BSON type.</summary>
-    private JsonElement DocumentOf(ConnectRecord record, Struct envelope)
-    {
-        var after = envelope["after"];
-        if (after.IsNull)
-            throw _options.Failure(record, "the update does not have its whole document",
-                "set capture.mode=change_streams_update_full in the source");
-        if (record.Headers.LastOrDefault(it => it.Name == DocumentEvents.HintsHeader)?.Value.Text is not { } hints)
-            return DocumentText.Parse(after.Text!);
-        var (text, copied) = (new StringBuilder(), 0);
-        foreach (var start in DocumentHint().Matches(hints)
-            .Select(hint => int.Parse(hint.Groups[1].ValueSpan, CultureInfo.InvariantCulture)).Order())
-        {
-            text.Append(Encoding.UTF8.GetString(after.Utf8.Span[copied..start])).Append("{\"\\u0024");
-            copied = start + "{\"$".Length;
-        }
-        return DocumentText.Parse(text.Append(Encoding.UTF8.GetString(after.Utf8.Span[copied..])).ToString());
-    }
+    private JsonElement DocumentOf(ConnectRecord record, Struct envelope) => envelope["after"].IsNull
+        ? throw _options.Failure(record, "the update does not have its whole document",
+            "set capture.mode=change_streams_update_full in the source")
+        : Parse(
+            envelope["after"], record.Headers.LastOrDefault(it => it.Name == DocumentEvents.HintsHeader)?.Value.Text);
 
     private Struct RowOf(Value id, JsonElement document)
     {
         List<(Field Field, Value Value)> members =
             [(IdField, id), (new Field(Document, Json), Value.Of(document.GetRawText()))];
-        HashSet<string> taken = [Id, TypedId, Document, "__deleted"]; // Sinks take a row with __deleted for a delete.
-        foreach (var member in document.EnumerateObject())
+        foreach (var member in FieldsOf(document))
         {
-            if (!taken.Add(member.Name) || member.Value.ValueKind == JsonValueKind.Null)
-                continue;
             var (schema, value) = FieldOf(member.Value);
             members.Add((new Field(member.Name, schema), value));
         }

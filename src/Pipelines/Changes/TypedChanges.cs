@@ -1,6 +1,7 @@
 using System.Text;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Journal;
+using Millrace.Connect.Transforms;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
@@ -58,7 +59,9 @@ internal sealed class TypedChanges
             CommitMicros = commitMicros,
 
             // A binlog without commit times has whole seconds.
-            HasCoarseTime = commitMicros % TimeSpan.MicrosecondsPerSecond == 0 && parts.Source?["file"].IsNull == false,
+            HasCoarseTime =
+                (commitMicros % TimeSpan.MicrosecondsPerSecond == 0 && parts.Source?["file"].IsNull == false)
+                || HeaderOf(headers, DocumentEvents.LookupHeader) is not null,
             HasOtherForm = (row is null && !value.IsNull) || key is { IsNull: false, Struct: null },
             IsUnfit = HeaderOf(headers, UnfitHeader) is not null,
             Origin = new ChangeOrigin(entry, key.Struct, value.Struct),

@@ -18,12 +18,13 @@ internal sealed class CastPlan(
     private readonly CastRules _before = new(stored), _after = PipelineDefinition.CastsOf(sink.Given);
 
     public bool Changes(SurveyedTable table) =>
-        table.Published.Creation is { } creation && _after.Differ(_before, creation.Table);
+        table.Published.Creation is { } creation ? _after.Differ(_before, creation.Table)
+            : !OfFields(_after, table).SequenceEqual(OfFields(_before, table));
 
     public async Task<List<Finding>> CheckAsync(
         ConnectorConfig capture, List<SurveyedTable> tables, List<SurveyedTable> copied, CancellationToken cancellation)
     {
-        if (!RuleNeeds.Casts.Fits(pair))
+        if (!RuleNeeds.Casts.Fits(pair) || pair.Source.HasDocuments)
             return [];
         if (((SinkPlugin)connectors.Plugins.Of(sink.Given)).Sink is not ICastTarget target)
             return [.. _after.WithoutEffect(SurveyedTable.DefinitionsOf(tables))];
@@ -39,4 +40,7 @@ internal sealed class CastPlan(
             .. _after.WithoutEffect(tables.Select(it => it.Published.Creation?.Table).OfType<TableDefinition>()),
         ];
     }
+
+    private static IEnumerable<string> OfFields(CastRules rules, SurveyedTable table) =>
+        rules.OfColumns.Where(rule => table.MayHaveField(rule.Column ?? "")).Select(rule => rule.Text);
 }

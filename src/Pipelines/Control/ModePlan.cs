@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using Millrace.Connect;
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
 using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Rules.Documents;
 using Millrace.Pipelines.Rules.Modes;
 using Millrace.Pipelines.Rules.Pseudonyms;
 
@@ -33,9 +35,12 @@ internal sealed class ModePlan(ConnectorConfig sink, ImmutableDictionary<string,
                 yield return Refusal(rule, "the target has it as a mirror", "leave the table out with --exclude, "
                     + "rename it in the target, and then give --include together with --mode");
             else if (stored.GetValueOrDefault(name)?.Mode is null
-                && !ModeLimits.TryGetColumns(mode, pseudonyms.Apply(table.Published), out _, out var obstacle))
+                && !ModeLimits.TryGetColumns(mode, ShownOf(table), out _, out var obstacle))
                 yield return Refusal(rule, obstacle, $"{remove}, or such a column with --exclude-columns");
         }
+
+        DescribedTable ShownOf(SurveyedTable table) =>
+            table.IsCollection ? CollectionTable.Empty.Describe(table.Published) : pseudonyms.Apply(table.Published);
     }
 
     private static Finding Refusal(TableRule rule, string reason, string fix) => rule.Mode is null

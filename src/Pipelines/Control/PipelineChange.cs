@@ -313,6 +313,7 @@ internal sealed partial class PipelineChange(
         _found.AddRange(new ModePlan(sink, stored.Definition.Rules).Check(tables, written));
         _found.AddRange(await casts.CheckAsync(capture, tables, copied, cancellation));
         _found.AddRange(await new LeakSurvey(survey, new(_wanted)).CheckAsync(tables, _wanted.Accept, cancellation));
+        _found.AddRange(await new FieldPlan(survey, _wanted, tables).CheckAsync(stored.Definition, cancellation));
         var store = new StorePlan(Pair, sink, _wanted);
         _found.AddRange([.. store.Check(tables), .. IdleOptions.Of(request, tables)]);
         _found.AddRange(store.CheckRecast(stored.Definition, tables.Except(added), pseudonyms.IsStopped));

@@ -46,7 +46,10 @@ internal sealed partial class PipelineSetup(
     private PipelineRequest Given { get => field ?? request; init; }
 
     private TargetProperties Pair =>
-        new((SourceScheme)_source.Scheme, (TargetScheme)_target.Scheme) { Tenancy = TenancyOptions.Of(request) };
+        new TargetProperties((SourceScheme)_source.Scheme, (TargetScheme)_target.Scheme)
+        {
+            Tenancy = TenancyOptions.Of(request),
+        }.ForNew(request, connectors.Plugins.Context.Compatibility.OfObject(request.Compatibility));
 
     private CaptureSetup Captures => new(connectors, _source, request, Pair.Target);
 
@@ -173,7 +176,9 @@ internal sealed partial class PipelineSetup(
         _found.AddRange(await new CastPlan(connectors, Pair, config, stored: [])
             .CheckAsync(capture, tables, copied: checkpoint is null ? tables : [], cancellation));
         _found.AddRange(new StorePlan(Pair, config, wanted).Check(tables));
-        var leaks = new LeakSurvey(new SourceSurvey(connectors.Plugins, capture), new(wanted))
+        var survey = new SourceSurvey(connectors.Plugins, capture);
+        _found.AddRange(await new FieldPlan(survey, wanted, tables).CheckAsync(new PipelineRequest(), cancellation));
+        var leaks = new LeakSurvey(survey, new(wanted))
         {
             Refuses = Captures.Defaults.RefusesLeaks && checkpoint is null,
         };
@@ -300,7 +305,10 @@ internal sealed partial class PipelineSetup(
 
     private async Task<PipelineDefinition> DefineAsync(ConnectorConfig capture) => new PipelineDefinition(
         KnownDatabase.Of(_source) with { Identity = await Identities.OfAsync(capture) },
-        KnownDatabase.Of(_target) with { Identity = await Identities.OfAsync(capture.Name, _target) }).With(request);
+        KnownDatabase.Of(_target) with { Identity = await Identities.OfAsync(capture.Name, _target) })
+    {
+        DocumentRows = Pair.HasDocumentRows ? true : null,
+    }.With(request);
 
     private async Task<(SchemaPlan Schema, Checkpoint? Checkpoint)> PlanTargetAsync(
         Dictionary<string, string> sink, ConnectorConfig capture, List<SurveyedTable> tables)

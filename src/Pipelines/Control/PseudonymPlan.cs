@@ -24,7 +24,9 @@ internal sealed class PseudonymPlan(
     private bool ChangesKey => _before.NeedsKey && _before.Options.PseudonymKey != _after.Options.PseudonymKey;
 
     public bool Changes(SurveyedTable table) =>
-        !(_before.IsEmpty && _after.IsEmpty) && table.Columns.Any(it => Changes(table.Names.FullName, it.Name));
+        !(_before.IsEmpty && _after.IsEmpty) && (table.IsCollection
+            ? ChangesKey || !FieldRules.AreAlike(_before.Options, _after.Options, table.Names.FullName)
+            : table.Columns.Any(it => Changes(table.Names.FullName, it.Name)));
 
     /// <summary>A target whose pipeline was lost with its server must not lose its rules by an oversight.</summary>
     public IEnumerable<Finding> CheckLost(Checkpoint? checkpoint)
@@ -98,8 +100,8 @@ internal sealed class PseudonymPlan(
         + "keeps, its old snapshots and its backups have them even then", "to be certain, copy to an empty target");
 
     /// <summary>The target has no earlier value of a column that was withheld.</summary>
-    private bool ReplacesValues(SurveyedTable table) =>
-        ColumnsWhere([table], (name, column) => Changes(name, column) && !_before.Withholds(name, column)).Count > 0;
+    private bool ReplacesValues(SurveyedTable table) => table.IsCollection
+        || ColumnsWhere([table], (name, column) => Changes(name, column) && !_before.Withholds(name, column)).Count > 0;
 
     private bool Changes(string table, string column) =>
         _before.ActionOf(table, column) != _after.ActionOf(table, column)
@@ -111,7 +113,7 @@ internal sealed class PseudonymPlan(
         foreach (var name in NamesOf(_after.Options).Except(NamesOf(_before.Options)))
         {
             var pattern = PseudonymRules.PatternOf(name);
-            if (columns.Any(column => pattern.IsMatch(column)))
+            if (source.HasDocuments || columns.Any(column => pattern.IsMatch(column)))
                 continue;
             var unknown = new Finding(Impossible, $"'{name}' matches no column of the copied tables",
                 "correct it in --pseudonym, --allow-columns or --lock");

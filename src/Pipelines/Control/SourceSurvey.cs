@@ -8,6 +8,8 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Rules.Documents;
+using Millrace.Schemas.Data;
 
 namespace Millrace.Pipelines.Control;
 
@@ -20,6 +22,8 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
     private readonly SourceScheme _scheme = plugins.SourceOf(capture);
 
     public TableSelection Selection { get; } = new(capture);
+
+    public bool HasDocuments => _scheme.HasDocuments;
 
     /// <summary>Whether the target finds a row without a key by its values.</summary>
     public bool TakesKeyless { get; init; }
@@ -43,7 +47,7 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
     /// <summary>The selected tables with all their columns, also the masked and excluded ones.</summary>
     public async Task<List<SurveyedTable>> TablesAsync(CancellationToken cancellation)
     {
-        var whole = Changed(new() { [TableSelection.MaskProperty] = "", [TableSelection.ColumnsProperty] = "" });
+        var whole = WithoutMasks();
         var tables = await SourceOf(whole).DescribeAsync(cancellation);
         var hidesColumns = whole.Given.Count < capture.Given.Count;
         var published = (hidesColumns ? await SourceOf(capture).DescribeAsync(cancellation) : tables)
@@ -62,6 +66,25 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
     {
         await using var view = await SourceOf(capture).OpenViewAsync(readers: 0, cancellation);
         return [.. view.Tables.Select(table => table.Names)];
+    }
+
+    /// <summary>The paths of the fields, also the hidden ones, in the first megabyte of some collections.</summary>
+    public async Task<List<(string Collection, string Path)>> SamplePathsAsync(
+        List<SurveyedTable> collections, CancellationToken cancellation)
+    {
+        var (paths, values) = (new HashSet<(string, string)>(), new ChangeValues());
+        await using var view = await SourceOf(WithoutMasks()).OpenViewAsync(readers: 1, cancellation);
+        foreach (var table in view.Tables.IntersectBy(collections.Select(it => it.Names), it => it.Names))
+        {
+            var sample = await view.ReadAsync(table, condition: null, cancellation).FirstOrDefaultAsync(cancellation);
+            paths.UnionWith(
+                from entry in sample ?? []
+                let document = values.ValueOf(entry).Value.Struct?["after"] ?? default
+                where document.Kind == DataKind.String
+                from path in DocumentNode.Parse(document.Utf8, hints: null, isDocument: true).Paths
+                select (table.Names.FullName, path));
+        }
+        return [.. paths];
     }
 
     /// <summary>Finds the names of a request that select nothing, or tables that cannot be captured.</summary>
@@ -84,7 +107,9 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
                 SuggestionFor(name, names)
                 ?? $"name a table as TABLE or SCHEMA.TABLE. The source has {NameList.Of(names)}"));
         var columns = selected.SelectMany(table => table.Columns, (table, it) => $"{table.Listed}.{it.Name}").ToList();
-        found.AddRange(Unknown("the mask", given.Mask).Concat(Unknown("the excluded column", given.ExcludeColumns)));
+        if (!HasDocuments)
+            found.AddRange([.. Unknown("the mask", given.Mask),
+                .. Unknown("the excluded column", given.ExcludeColumns)]);
         if (selected.Count == 0 && !found.Exists(finding => finding.Name == "unknown_table"))
             found.Add(new Finding("no_tables", "the source has no table to copy that its user can see",
                 "check the database's name, --tables and --exclude, and grant SELECT on the tables"));
@@ -132,6 +157,9 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
     private static Finding Unmaskable(string table, string column, string reason, string exclude) => new(
         "mask_not_possible", $"{table}.{column} cannot be masked: it is {reason}",
         $"mask another column, or {exclude}");
+
+    private ConnectorConfig WithoutMasks() =>
+        Changed(new() { [TableSelection.MaskProperty] = "", [TableSelection.ColumnsProperty] = "" });
 
     private ConnectorConfig Changed(Dictionary<string, string> changes) =>
         plugins.Validate(capture.Given.With(changes));

@@ -75,7 +75,10 @@ internal sealed class StoredPipeline
     public long? Version => _rows?.Version;
 
     public TargetProperties Pair =>
-        new(_connectors.Plugins.SourceOf(Status.Source), _connectors.Plugins.TargetOf(Status.Target));
+        new(_connectors.Plugins.SourceOf(Status.Source), _connectors.Plugins.TargetOf(Status.Target))
+        {
+            HasDocumentRows = Sink.ContainsKey(PipelineSettings.DocumentsProperty),
+        };
 
     /// <summary>The other pipelines of its capture.</summary>
     public IEnumerable<string> Siblings => _connectors.States.Select(it => it.Name).Where(other => other != Name

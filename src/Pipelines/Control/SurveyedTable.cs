@@ -1,3 +1,4 @@
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Products;
@@ -16,7 +17,9 @@ internal sealed record SurveyedTable(DescribedTable Whole, DescribedTable Publis
     public JournalTable Names => Whole.Table.Names;
 
     /// <summary>A document always has one.</summary>
-    public bool HasKey => Whole.Key.Count > 0 || Whole is { Row: null, Creation: null };
+    public bool HasKey => Whole.Key.Count > 0 || IsCollection;
+
+    public bool IsCollection => Whole is { Row: null, Creation: null };
 
     /// <summary>Why the table cannot be copied; null if it can.</summary>
     public string? Obstacle => Whole.Creation?.Problem;
@@ -40,14 +43,23 @@ internal sealed record SurveyedTable(DescribedTable Whole, DescribedTable Publis
     public static List<TableDefinition> DefinitionsOf(IEnumerable<SurveyedTable> tables) =>
         [.. tables.Select(table => table.Whole.Creation?.Table).OfType<TableDefinition>()];
 
-    public bool HasOtherColumns(TableSelection before, TableSelection after) => Columns.Any(column =>
-        before.Masks(Listed, column.Name) != after.Masks(Listed, column.Name)
-        || before.Omits(Listed, column.Name) != after.Omits(Listed, column.Name));
+    /// <summary>Whether it is a collection whose fields a name of a rule may select.</summary>
+    public bool MayHaveField(string name) => IsCollection
+        && FieldPaths.MayConcern(TableSelection.Expression(name, TableSelection.ColumnParts), Names.FullName);
+
+    public bool HasOtherColumns(TableSelection before, TableSelection after) =>
+        HidesMoreFields(before, after) || HidesMoreFields(after, before) || Columns.Any(column =>
+            before.Masks(Listed, column.Name) != after.Masks(Listed, column.Name)
+            || before.Omits(Listed, column.Name) != after.Omits(Listed, column.Name));
 
     /// <summary>Whether a column that was in clear is now masked or left out.</summary>
-    public bool HidesMore(TableSelection before, TableSelection after) => Columns.Any(column =>
-        !before.Masks(Listed, column.Name) && !before.Omits(Listed, column.Name)
-        && (after.Masks(Listed, column.Name) || after.Omits(Listed, column.Name)));
+    public bool HidesMore(TableSelection before, TableSelection after) =>
+        HidesMoreFields(before, after) || Columns.Any(column =>
+            !before.Masks(Listed, column.Name) && !before.Omits(Listed, column.Name)
+            && (after.Masks(Listed, column.Name) || after.Omits(Listed, column.Name)));
+
+    private bool HidesMoreFields(TableSelection one, TableSelection other) =>
+        IsCollection && other.RulesOfFields(Listed).Except(one.RulesOfFields(Listed)).Any();
 }
 
 /// <summary>Pairs a column's definition with the schema of its field in events. It may lack either.</summary>

@@ -6,6 +6,7 @@ using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Rules.Casts;
+using Millrace.Pipelines.Rules.Documents;
 using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
@@ -43,7 +44,8 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
     {
         var pseudonyms = PseudonymRules.Of(sink.Given);
         var possible = tables.Where(it => it.Obstacle is null && (it.HasKey || pair.TakesKeyless))
-            .Select(it => pseudonyms.Apply(it.Published)).ToList();
+            .Select(it => pair.HasDocumentRows ? CollectionTable.Empty.Describe(it.Published)
+                : pseudonyms.Apply(it.Published)).ToList();
         var planner = pair.CopiesSchema || pair.Target.IsRelational ? _plugin.Sink as ISchemaPlanner : null;
         var isShared = new PipelineSettings(sink.Given).SharesTables;
         var plan = planner is null || isShared ? new()
@@ -99,6 +101,7 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
                 it => Unheld(it.Column), (it, values) => (it.Listed, it.Column.Name, values))),
             .. CaveatsOfGenerated(tables),
             .. pair.Target.CaveatsFor(pair.Source).Concat(pair.Target.CaveatsOf(sink))
+                .Concat(pair.HasDocumentRows ? pair.Target.CaveatsOfDocuments(sink) : [])
                 .Select(finding => finding with { Severity = Severity.Hint }),
             .. CaveatsOfNewColumns(tables),
         ];

@@ -65,6 +65,8 @@ internal static class CopyReasons
         + "integer, use `--event-trigger`.");
     public static readonly CopyReason NotInPlace = Define("not_altered_in_place", "the target cannot alter it in place",
         "Add a new column in place of changing one.");
+    public static readonly CopyReason WiderValue = Define("wider_value",
+        "a document has a value that its field's column cannot hold", "Give each field one type, or give `--cast`.");
     public static readonly CopyReason NotRenamed = Define("not_renamed_in_place",
         "the target cannot rename it in place",
         "Give the table an unused name, in a statement and a transaction of its own.");

@@ -6,11 +6,17 @@ namespace Millrace.Pipelines.Definitions;
 /// <summary>What a rule can need. The words complete a refusal, and stand in the manual. Immutable.</summary>
 internal abstract record Need(string Words)
 {
-    public static readonly Need Columns = new OfSource("columns", it => !it.HasDocuments);
+    public static readonly Need Fields =
+        new OfSource("table definitions or documents", it => it.HasDefinitions || it.HasDocuments);
+
     public static readonly Need Described = new OfSource("table definitions", it => it.HasDefinitions);
     public static readonly Need CommitTimes = new OfSource("exact commit times", it => it.HasCommitTimes);
-    public static readonly Need ColumnIds = new OfSource("lasting column ids", it => it.HasLastingColumnIds);
-    public static readonly Need Conditions = new OfSource("filtered reads", it => it.Filters is not null);
+    public static readonly Need ColumnIds =
+        new OfSource("lasting column ids", it => it.HasLastingColumnIds || it.HasDocuments);
+
+    public static readonly Need Conditions =
+        new OfSource("filtered reads", it => it.Filters is not null || it.HasDocuments);
+
     public static readonly Need UnloggedCascades = new OfSource("unlogged cascades", it => it.HidesCascades);
 
     public static readonly Need OwnRows = new OfTarget("have rules of its own", it => !it.IsStream);
@@ -25,7 +31,11 @@ internal abstract record Need(string Words)
         new OfTarget("commit several sessions in order", it => it.Target.Limits.AppliesInSessions);
 
     public static readonly Need Conversion = new OfTarget("convert the source's types",
-        it => it.Target.Limits.DerivesColumns || (it.Target.HasDefinitions && it.Source.MayDifferFrom(it.Target)));
+        it => it.Source.HasDocuments ? !it.IsStream
+            : it.Target.Limits.DerivesColumns || (it.Target.HasDefinitions && it.Source.MayDifferFrom(it.Target)));
+
+    public static readonly Need TypedRows = new OfTarget(
+        "take documents as typed rows", it => !it.Source.HasDocuments || it.Target.Limits.Columns is not null);
 
     /// <summary>A relational target repeats unlogged cascades by its own foreign keys, which versions cannot have.
     /// </summary>
@@ -45,7 +55,7 @@ internal abstract record Need(string Words)
     /// <summary>A relational target converts the values itself.</summary>
     public static readonly Need PlainStore = new OfSettings(
         "an analytic target to write by key, without transforms and errors.tolerance",
-        (pair, it) => !pair.Target.Limits.DerivesColumns || it == PairSettings.Usual);
+        (pair, it) => !pair.Target.Limits.DerivesColumns || pair.Source.HasDocuments || it == PairSettings.Usual);
 
     public static readonly Need Key = new OfTable("a key that is not deferrable", it => it.Key.Count > 0);
 

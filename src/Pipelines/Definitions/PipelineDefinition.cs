@@ -36,6 +36,12 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
     public string? Topics { get; init; }
 
     /// <summary>
+    /// True if the pipeline makes rows of its source's documents. Null if its sink gets their events. It never changes,
+    /// because it decides the target's columns.
+    /// </summary>
+    public bool? DocumentRows { get; init; }
+
+    /// <summary>
     /// For each table with a pseudonym, the columns that it had then and those that the user has published since. Its
     /// other columns are withheld. Null if new columns are published, or an allow list decides.
     /// </summary>

@@ -24,14 +24,11 @@ internal sealed record RuleNeeds(
 
     public static readonly RuleNeeds Masks = new(
         "Masks and exclusions", ["--mask", "--exclude-columns"], it => it.Mask.Count + it.ExcludeColumns.Count > 0,
-        [Columns])
-    {
-        Instead = new("leave the collection out with --exclude", Rule: null),
-    };
+        Needs: []);
 
     public static readonly RuleNeeds Pseudonyms = new(
         "Pseudonyms", ["--pseudonym"], it => it.Pseudonym.Count > 0,
-        [Described, ColumnIds, OwnRows, PlainCapture, Key])
+        [Fields, ColumnIds, OwnRows, PlainCapture, Key])
     {
         Instead = new("hide the columns with --mask or --exclude-columns", Masks),
     };
@@ -40,14 +37,14 @@ internal sealed record RuleNeeds(
         Pseudonyms with { Name = "Allow lists", Options = ["--allow-columns"], IsIn = it => it.AllowColumns.Count > 0 };
 
     public static readonly RuleNeeds Casts = new(
-        "Casts", ["--cast"], it => it.Cast.Count > 0, [Described, Conversion, PlainStore])
+        "Casts", ["--cast"], it => it.Cast.Count > 0, [Fields, Conversion, PlainStore])
     {
         Code = "cast_not_possible",
     };
 
     public static readonly RuleNeeds Modes = new(
         "Soft deletes and histories", ["--mode"], it => it.Rules.Values.Any(rule => rule.Mode is not null),
-        [Described, CommitTimes, Scans, NoOwnCascades, Keyed, PlainRows, Key, NoInheritance])
+        [Fields, CommitTimes, Scans, TypedRows, NoOwnCascades, Keyed, PlainRows, Key, NoInheritance])
     {
         Code = ImpossibleMode,
     };
@@ -156,12 +153,11 @@ internal sealed record RuleNeeds(
 
     private Finding RefusalOf(string lack, Func<RuleNeeds, bool> isPossible)
     {
-        var hasOtherWay = Instead is not null && (Instead.Rule is null || isPossible(Instead.Rule));
+        var hasOtherWay = Instead is not null && isPossible(Instead.Rule);
         return new Finding(Code ?? Impossible, $"{OptionList} needs {lack}",
             $"remove {OptionList}" + (hasOtherWay ? $", and {Instead?.Advice}" : ""));
     }
 
-    /// <param name="Rule">The advice is given only to a pair that has this rule; null if every pair can follow it.
-    /// </param>
-    private sealed record Alternative(string Advice, RuleNeeds? Rule);
+    /// <param name="Rule">The advice is given only to a pair that has this rule.</param>
+    private sealed record Alternative(string Advice, RuleNeeds Rule);
 }

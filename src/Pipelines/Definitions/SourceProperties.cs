@@ -39,18 +39,12 @@ internal static class SourceProperties
             .With(scheme.PropertiesOf(prefix));
     }
 
-    /// <exception cref="ConnectorException">The source cannot hide columns.</exception>
-    public static Dictionary<string, string> OfSelection(SourceScheme scheme, PipelineOptions options)
+    public static Dictionary<string, string> OfSelection(SourceScheme scheme, PipelineOptions options) => new()
     {
-        if (options.Mask.Count + options.ExcludeColumns.Count > 0)
-            RuleNeeds.Masks.Require(scheme);
-        return new()
-        {
-            [TableSelection.PropertyOf(scheme)] = TableSelection.OfTables(options.Tables, options.Exclude),
-            [TableSelection.MaskProperty] = TableSelection.OfColumns(options.Mask),
-            [TableSelection.ColumnsProperty] = TableSelection.OfColumns(options.ExcludeColumns),
-        };
-    }
+        [TableSelection.PropertyOf(scheme)] = TableSelection.OfTables(options.Tables, options.Exclude),
+        [TableSelection.MaskProperty] = TableSelection.OfColumns(options.Mask),
+        [TableSelection.ColumnsProperty] = TableSelection.OfColumns(options.ExcludeColumns),
+    };
 
     /// <summary>Each policy; null if the options do not have it.</summary>
     /// <exception cref="ConnectorException">A policy has no effect on this source.</exception>

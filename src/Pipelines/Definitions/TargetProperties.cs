@@ -30,6 +30,9 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
     /// <summary>It decides the names of the tables.</summary>
     public Tenancy Tenancy { get; init; } = Tenancy.None;
 
+    /// <inheritdoc cref="PipelineDefinition.DocumentRows"/>
+    public bool HasDocumentRows { get; init; }
+
     public bool IsStream => Target is StreamScheme;
 
     public bool HasDefinitions => Source.HasDefinitions && Target.HasDefinitions;
@@ -62,6 +65,17 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
     public static bool NamesSchemas(IReadOnlyDictionary<string, string> sink) =>
         sink.GetValueOrDefault(TableFormat, "").Contains("source.schema", StringComparison.Ordinal)
         || sink.GetValueOrDefault(RoutedName, "").Contains("$1", StringComparison.Ordinal);
+
+    /// <summary>
+    /// The pair with the form that a new pipeline gives documents. A relational sink makes the same rows itself. A mode
+    /// needs rows whatever the defaults are. Events with schemas stay Debezium's, which have one schema for all.
+    /// </summary>
+    public TargetProperties ForNew(PipelineRequest request, Compatibility defaults) => this with
+    {
+        HasDocumentRows = Source.HasDocuments && !Target.HasDocuments && !Target.IsRelational
+            && (IsStream ? defaults.MakesRowsOfDocuments && request.Events is null or TopicOptions.Json or "cloudevents"
+                : defaults.MakesRowsOfDocuments || request.Mode.Count > 0 || request.SourceName is not null),
+    };
 
     /// <summary>A sink that reaches the target, and is not yet a pipeline's.</summary>
     public Dictionary<string, string> OfSession(ConnectorPlugins plugins, string name, DatabaseUrl url) =>
@@ -116,7 +130,7 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
             properties["cascades.enabled"] = "true";
 
         // Such a source names unchanged values in a header, so no text needs to stand for one.
-        if (Source.HasDefinitions)
+        if (Source.HasDefinitions || HasDocumentRows)
             properties[SinkProperties.Placeholder] = "";
         return properties;
     }
@@ -171,6 +185,7 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
             || definition.Rules.Values.Any(rule => rule.Mode is not null) ? "true" : "",
         [PipelineSettings.PseudonymsProperty] = definition is { Pseudonym: [], AllowColumns: [] } ? "" : "true",
         [PipelineSettings.TopicsProperty] = definition.Topics ?? "",
+        [PipelineSettings.DocumentsProperty] = definition.DocumentRows == true ? "rows" : "",
         [Compatibility.Setting] = definition.Compatibility ?? "",
         [PipelineSettings.FromProperty] = definition.Source.Address,
         [PipelineSettings.ToProperty] = definition.Target.Address,
@@ -241,7 +256,7 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
     /// </summary>
     private Dictionary<string, string> OfTransforms(string prefix, DatabaseUrl url, bool hasSchemas)
     {
-        var flattening = Target.HasDocuments ? null : Source.Flattening;
+        var flattening = Target.HasDocuments || HasDocumentRows ? null : Source.Flattening;
         var properties = new Dictionary<string, string>
         {
             [SinkProperties.Transforms] = flattening is null ? "name" : "name,row",

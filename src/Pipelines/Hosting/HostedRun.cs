@@ -121,7 +121,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             throw mark.RefusalOf(name);
         var scheme = plugins.SourceOf(source);
         var plan = Sql is null ? TablePlans.Of(plugins, config, source) : new(Sql.Source.AsSink(), scheme);
-        var pseudonyms = plan.Pseudonyms;
+        var pseudonyms = plan.Hidden;
         var context = ContextOf(config, source, _state, pseudonyms, isActive: mark is not null);
         var own = OwnTopics.Of(name, config.Given, source.Given);
         if (own is not null)

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 
 namespace Millrace.Pipelines.Products;
@@ -15,7 +16,7 @@ public sealed partial class TableSelection(IReadOnlyDictionary<string, string> s
     internal const string CollectionsProperty = "collection.include.list";
     internal const string MaskProperty = "column.mask.with.3.chars";
     internal const string ColumnsProperty = "column.exclude.list";
-    private const string AnySchema = @"[^.]+\.";
+    private const string AnySchema = FieldPaths.AnySchema;
 
     /// <summary>The source may itself be a pipeline's target.</summary>
     private static readonly string[] OwnTables = ["millrace_sink_offsets", "millrace_pipelines", "millrace_copy_*"];
@@ -45,6 +46,11 @@ public sealed partial class TableSelection(IReadOnlyDictionary<string, string> s
     public bool Masks(string table, string column) => _masks.Any(pattern => pattern.IsMatch($"{table}.{column}"));
 
     public bool Omits(string table, string column) => _omitted.Any(pattern => pattern.IsMatch($"{table}.{column}"));
+
+    /// <summary>The masks and exclusions that may name fields of a collection.</summary>
+    internal IEnumerable<(string Expression, bool IsMask)> RulesOfFields(string collection) =>
+        _masks.Select(it => (Expression: $"{it}", true)).Concat(_omitted.Select(it => (Expression: $"{it}", false)))
+            .Where(rule => FieldPaths.MayConcern(rule.Expression, collection));
 
     internal static string PropertyOf(SourceScheme scheme) =>
         scheme.HasDocuments ? CollectionsProperty : TablesProperty;

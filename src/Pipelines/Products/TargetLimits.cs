@@ -33,6 +33,9 @@ internal sealed record TargetLimits(string Product)
     /// <summary>Whether it derives its columns from the types of its events, and not from definitions.</summary>
     public bool DerivesColumns { get; init; }
 
+    /// <summary>Null unless its tables have typed columns that follow the migrations of a collection.</summary>
+    public ColumnLimits? Columns { get; init; }
+
     /// <summary>Whether its reader finds rows by any columns.</summary>
     public bool FindsRows { get; init; }
 

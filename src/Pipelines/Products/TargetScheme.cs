@@ -31,6 +31,9 @@ public abstract class TargetScheme(string name) : UrlScheme(name)
     /// <summary>What a user should know of a sink with these properties.</summary>
     internal virtual IEnumerable<Finding> CaveatsOf(ConnectorConfig sink) => [];
 
+    /// <summary>What a user should know of the rows that a pipeline makes of documents.</summary>
+    internal virtual IEnumerable<Finding> CaveatsOfDocuments(ConnectorConfig sink) => [];
+
     /// <summary>What a user should know of a new column. The checks add the names of all columns with the same finding.
     /// </summary>
     /// <param name="field">The column as the sink gets it, after masks and casts.</param>

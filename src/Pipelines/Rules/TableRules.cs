@@ -36,7 +36,10 @@ internal sealed class TableRules(SourceScheme? source, IReadOnlyDictionary<strin
     public string? ModeOf(string table) =>
         All.GetValueOrDefault(table)?.Mode ?? (SharesTables ? TableRule.SharedMirror : null);
 
-    public RowFilter? FilterOf(string table) => All.GetValueOrDefault(table)?.Where is not { } text ? null
+    /// <summary>The filter of a table's rows. That of a collection has applied before it becomes a table.</summary>
+    public RowFilter? FilterOf(string table) => source?.HasDocuments == true ? null : ConditionIn(table);
+
+    public RowFilter? ConditionIn(string table) => All.GetValueOrDefault(table)?.Where is not { } text ? null
         : _filters.GetOrAdd(table, RuleOptions.Parse, text);
 
     /// <summary>Whether a migration may not fit the rules, so that it is left to a copy.</summary>

@@ -24,6 +24,7 @@ internal sealed class SinkWriter(ISink sink, TargetContext context, Func<string,
     private readonly Dictionary<TopicPartition, long> _written = new() { [Mark] = 0 };
     private readonly Dictionary<string, JournalTable> _tables = [];
     private readonly ChangedFields? _fields = sink.IsKeyed(context.Config)
+        && !context.Config.Given.ContainsKey(PipelineSettings.DocumentsProperty)
         && !MigrationProperties.AreProvided(context.Capture.Given) ? new(sink, ContextOf(context), null) : null;
     private readonly Dictionary<TopicPartition, long> _durable = [];
     private ISinkTask? _task;

@@ -93,6 +93,8 @@ internal sealed class UsersRows(ISink sink, TargetContext context, RowCounter co
         var stored = await count(place, cancellation);
         if (stored is null or 0)
             return stored;
+        if (order.Of(name).Rows is { } counted)
+            return stored + await ShortfallAsync(place.Names, order, cancellation) - counted ?? 0;
         if (table.Creation?.After is not { } definition || context.Source?.Filters is not { } dialect)
             return null;
         if (await ShortfallAsync(place.Names, order, cancellation) is not { } shortfall)
@@ -111,7 +113,8 @@ internal sealed class UsersRows(ISink sink, TargetContext context, RowCounter co
     {
         await using var reader = await SinkPlugin.OpenReaderAsync(sink, context.Config, cancellation);
         var records = new TableRecords(sink, context.Config);
-        var updatesMoveRows = order.Filters.ContainsKey(table.FullName);
+        var updatesMoveRows =
+            order.Filters.ContainsKey(table.FullName) || order.Of(table.FullName).Rows is not null;
         using var digests = new DigestStore();
         var isInSource = digests.NewMap<bool>();
         var unread = new List<SinkRecord>();

@@ -46,6 +46,9 @@ internal sealed class PipelineSettings(IReadOnlyDictionary<string, string> sink)
     /// <summary>Set if the capture's topics are not the pipeline's. Release 0.6.0 refuses it.</summary>
     public const string TopicsProperty = "pipeline.topics";
 
+    /// <summary>Set if the pipeline makes rows of documents. Release 0.6.0 refuses it.</summary>
+    public const string DocumentsProperty = "pipeline.documents";
+
     /// <summary>The value of <see cref="DropsProperty"/> while the user has not chosen.</summary>
     public const string DefaultDrops = "default";
 

@@ -9,7 +9,6 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Verifying;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Repairs;
-using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Status;
 
 namespace Millrace.Pipelines.Verifying;
@@ -189,7 +188,7 @@ internal sealed class PipelineVerification(IConnectors connectors, string name)
             described = checksums is null && !pass.Plan.Tables.HasModes && !pass.Plan.ReshapesRows ? []
                 : await view.DescribeAsync(tables, cancellation);
         }
-        described = [.. described.Select(table => pass.Plan.Pseudonyms.Apply(table))];
+        described = await pass.ShowAsync(described, cancellation);
         var byChecksums = described.ToLookup(table => pass.Plan.Of(table).AllowsChecksums);
         var unread = checksums is null ? tables.ConvertAll(table => table.Names)
             : await checksums.CompareAsync(pass, [.. byChecksums[true]], cancellation);

@@ -4,6 +4,7 @@ using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Pipelines.Rules.Documents;
 using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Pipelines.Rules.Modes;
 using Millrace.Pipelines.Rules.Plans;
@@ -16,9 +17,10 @@ namespace Millrace.Pipelines.Verifying;
 internal sealed class PlannedRows(VerificationPass pass)
 {
     private readonly PlanRunner _runner = new();
+    private readonly DocumentRunner? _documents = pass.Plan.Documents is { } plan ? new(plan) : null;
     private readonly Dictionary<string, TablePlan> _plans = [];
 
-    public TableRecords Records { get; } = new(pass.Sink, pass.Config);
+    public TableRecords Records => field ??= new(pass.Sink, pass.Config);
 
     /// <summary>Returns a reader of the target's current rows, which disposes of the given one.</summary>
     /// <param name="tables">At least those that have a mode, casts, row ids or cascades.</param>
@@ -34,19 +36,25 @@ internal sealed class PlannedRows(VerificationPass pass)
     public void Select(ScannedSource source, JournalTable table, Func<bool> isCompared)
     {
         var plan = PlanOf(table);
-        source.Rewrite = plan.Pseudonyms is null ? null : record => Shown(new(table, table.Topic, record));
-        source.Selects = plan.Filter is null ? null : record => plan.Selects(record.Row) switch
+        source.Rewrite = plan.Pseudonyms is null && _documents is null ? null
+            : record => Shown(new(table, table.Topic, record));
+        source.Selects = _documents is not null ? record => record.Kind != ChangeKind.Delete
+            : plan.Filter is null ? null : record => plan.Selects(record.Row) switch
         {
             Truth.Undecided => isCompared(),
             var truth => truth == Truth.True,
         };
     }
 
-    /// <summary>A change's record after its pseudonyms. The casts follow the sink's transforms.</summary>
+    /// <summary>A change's record after its pseudonyms. The casts follow the sink's transforms.
+    /// A document has passed its whole plan, and is a delete if its filter does not select it.</summary>
     public ReadRecord Shown(ChangeEntry change)
     {
         try
         {
+            if (_documents?.Read(change) is { Entry.Table.FullName: var name } document)
+                return _documents.Write(
+                    _documents.Shown(document) ?? document.With(document: null), pass.CollectionOf(name)).Record;
             return change.Table is not { } table || PlanOf(table).Pseudonyms is not { } pseudonyms ? change.Record
                 : _runner.Rewrite(change, pseudonyms.Apply).Record;
         }

@@ -1,7 +1,6 @@
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks.Tasks;
-using Millrace.Pipelines.Rules.Pseudonyms;
 
 namespace Millrace.Pipelines.Verifying;
 
@@ -58,6 +57,6 @@ internal sealed class SliceSessions(VerificationPass pass, IReadOnlyList<string>
         _all = [.. view.Tables.Select(table => table.Names)];
         var described = await view.DescribeAsync(
             [.. view.Tables.IntersectBy(tables, table => table.Names.FullName)], cancellation);
-        return described.ToDictionary(table => table.Table.Names.FullName, table => pass.Plan.Pseudonyms.Apply(table));
+        return (await pass.ShowAsync(described, cancellation)).ToDictionary(table => table.Table.Names.FullName);
     }
 }

@@ -61,6 +61,7 @@ internal sealed class StreamComparison(VerificationPass pass, ConnectorConfig wr
         await using var view = await pass.Source.CopySourceOf(pass.Capture, _ => { })
             .OpenViewAsync(1, pass.Position?.Source, cancellation);
         List<ViewTable> chosen = [.. view.Tables.Where(table => tables.Contains(table.Names.FullName))];
+        var planned = new PlannedRows(pass);
         foreach (var described in await view.DescribeAsync(chosen, cancellation))
         {
             var name = described.Table.Names.FullName;
@@ -79,7 +80,7 @@ internal sealed class StreamComparison(VerificationPass pass, ConnectorConfig wr
             await foreach (var batch in view.ReadAsync(described.Table, null, cancellation))
             {
                 foreach (var row in batch)
-                    rows.AddOfTable(row.Record);
+                    rows.AddOfTable(planned.Shown(row));
             }
         }
         return compared;

@@ -8,7 +8,10 @@ using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Connect.Verifying;
+using Millrace.Pipelines.Rules.Documents;
 using Millrace.Pipelines.Rules.Plans;
+using Millrace.Pipelines.Rules.Pseudonyms;
+using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Status;
 
 namespace Millrace.Pipelines.Verifying;
@@ -36,6 +39,7 @@ internal sealed class VerificationPass(
 
     private readonly Stopwatch _working = Stopwatch.StartNew();
     private readonly Stopwatch _work = Stopwatch.StartNew();
+    private Dictionary<string, CollectionTable>? _collections;
 
     public IConnectors Connectors => connectors;
 
@@ -91,6 +95,26 @@ internal sealed class VerificationPass(
     /// <summary>Called before the first row is read.</summary>
     public void Begin() => (Start, BeganAtMs) =
         (new PipelineStates(connectors).ReportsOf(config.Name).Run, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+
+    /// <summary>Gives tables the form that they have before their filters. Call it before their rows are read.
+    /// </summary>
+    public async Task<List<DescribedTable>> ShowAsync(
+        IReadOnlyList<DescribedTable> tables, CancellationToken cancellation)
+    {
+        if (Plan.Documents is not { } documents)
+            return [.. tables.Select(table => Plan.Pseudonyms.Apply(table))];
+        if (documents.HasTables)
+        {
+            using var state = new StateTopic(capture, connectors.BootstrapServers);
+            var notes = new SinkNotes(state.NotesOf(config.Name));
+            await notes.ReadAsync(cancellation);
+            _collections = DocumentStage.TablesIn(notes.Checkpoint?.State);
+        }
+        return [.. tables.Select(table => documents.Describe(table, CollectionOf(table.Table.Names.FullName)))];
+    }
+
+    /// <summary>The table that the target has for a collection; null if its rows need none.</summary>
+    public CollectionTable? CollectionOf(string table) => _collections?.GetValueOrDefault(table, CollectionTable.Empty);
 
     public ITableScanner NewScanner() => Source.NewVerification(capture, connectors.BootstrapServers).NewScanner();
 

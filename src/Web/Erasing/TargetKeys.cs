@@ -1,4 +1,5 @@
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Rules.Documents;
 using Millrace.Pipelines.Rules.Plans;
 
 namespace Millrace.Web.Erasing;
@@ -7,13 +8,17 @@ namespace Millrace.Web.Erasing;
 /// <param name="source">The value of --source-name; null without it.</param>
 internal sealed class TargetKeys(TablePlans plan, string? source)
 {
-    public IReadOnlyList<string> ColumnsOf(IReadOnlyList<string> columns) =>
-        source is null ? columns : [IRowScanner.SourceColumn, .. columns];
+    public IReadOnlyList<string> ColumnsOf(IReadOnlyList<string> columns)
+    {
+        var own = plan.Documents is { HasRows: true } ? [DocumentRow.Id] : columns;
+        return source is null ? own : [IRowScanner.SourceColumn, .. own];
+    }
 
     /// <summary>Returns null if a rule keeps the link's values from telling people apart.</summary>
     public RowLink? LinkOf(string table, RowLink link)
     {
-        var identities = link.Columns.Select(plan.Of(table).IdentityOf).OfType<Func<string, string>>().ToList();
+        var identities = plan.Documents is { HasRows: true } documents ? [id => documents.KeyOf(table, id)]
+            : link.Columns.Select(plan.Of(table).IdentityOf).OfType<Func<string, string>>().ToList();
         if (identities.Count < link.Columns.Count)
             return null;
         var ids = new HashSet<string>();

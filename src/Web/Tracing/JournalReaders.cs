@@ -4,6 +4,7 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Status;
 
 namespace Millrace.Web.Tracing;
@@ -74,7 +75,8 @@ internal sealed class JournalReaders(TraceContext context, TraceScope scope)
                 Stop = status.State == PipelineStatus.Paused ? Verdict.Waiting("it is paused") : null,
                 Findings = scope.Concerning(
                     status.Findings.Where(it => !it.IsOnlyOfTopic), status.Tables.Select(it => it.Name)),
-                Exemption = scope.FilterIn(reports.SinkProperties, HasTakenRules(status.Name, reports)),
+                Exemption = scope.FilterIn(reports.SinkProperties, HasTakenRules(status.Name, reports),
+                    context.Connectors.Plugins.SourceOf(status.Source)),
             };
         }
     }

@@ -7,6 +7,7 @@ using Millrace.Connect.Runtime;
 using Millrace.Core.Authorization;
 using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Pipelines.Rules.Plans;
 using Millrace.Web.Access;
@@ -99,12 +100,15 @@ internal sealed record TraceScope(string Capture, IReadOnlyList<TracedTable> Tab
 
     /// <summary>What the row filter of a pipeline or of a source in SQL does with the traced row.</summary>
     /// <param name="isApplied">Whether the reader is known to have taken that filter for its older rows too.</param>
-    public Verdict FilterIn(IReadOnlyDictionary<string, string> sink, bool isApplied = false)
+    /// <param name="source">Null for one whose rows have columns.</param>
+    public Verdict FilterIn(
+        IReadOnlyDictionary<string, string> sink, bool isApplied = false, SourceScheme? source = null)
     {
-        if (Key is null || IsRemoval || new TablePlans(sink).Of(Tables[0].Name).Filter?.Condition is not { } filter)
+        var plan = new TablePlans(sink, source);
+        if (Key is null || IsRemoval || plan.Tables.ConditionIn(Tables[0].Name) is not { } filter)
             return Verdict.Done;
-        var truth = isApplied && Change is null && RowInTopic is { } json
-            ? new ReadableRow(JsonElement.Parse(json)).Of(filter)
+        var truth = plan.Documents is { } documents ? (Change is null ? Truth.Undecided : documents.Selects(Change))
+            : isApplied && Change is null && RowInTopic is { } json ? new ReadableRow(JsonElement.Parse(json)).Of(filter)
             : Change is { } change && new TypedChanges().Read(change).After is { } after ? filter.Of(after)
             : Truth.Undecided;
         return truth switch

@@ -4,6 +4,7 @@ using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Rules.Cascades;
 using Millrace.Pipelines.Rules.Casts;
+using Millrace.Pipelines.Rules.Documents;
 using Millrace.Pipelines.Rules.Keyless;
 using Millrace.Pipelines.Rules.Modes;
 using Millrace.Pipelines.Rules.Pseudonyms;
@@ -25,6 +26,7 @@ internal sealed class RuleStage : ITarget
     private readonly TablePlans _plan;
     private readonly ICopySource? _source;
     private readonly RuleState _state;
+    private readonly DocumentStage? _documents;
     private readonly StoredDefinitions? _definitions;
     private readonly PlannedChanges _changes;
     private readonly LookupChain _lookups;
@@ -40,6 +42,8 @@ internal sealed class RuleStage : ITarget
         (_target, _plan, _source) = (target, plan, source);
         _state = new RuleState(context.Notes);
         var session = new RuleSession(context, plan.Tables, plan.Options, _state);
+        if (plan.Documents is { } documents)
+            _documents = new DocumentStage(documents, session);
         if (!plan.Pseudonyms.IsEmpty)
             _definitions = new(plan.Pseudonyms, context.Source ?? throw new ArgumentNullException(nameof(context)));
         if (plan.Casts is { } rules && !target.Abilities.KeepsHistory)
@@ -106,6 +110,8 @@ internal sealed class RuleStage : ITarget
 
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
+        if (_documents is not null)
+            order = await _documents.PlanAsync(order, cancellation);
         var planned = await PlannedOrder.OfAsync(order, _plan, _changes, _casts, cancellation);
         var beforeLayouts = planned.With([]);
         var steps = new List<CopySteps>();
@@ -142,7 +148,7 @@ internal sealed class RuleStage : ITarget
 
     /// <summary>Only a target with the source's own values can have taken over from it.</summary>
     public Task<bool> MayWriteWhileActiveAsync(CancellationToken cancellation) =>
-        RemembersTables || !_plan.Pseudonyms.IsEmpty ? Task.FromResult(false)
+        RemembersTables || !_plan.Hidden.IsEmpty ? Task.FromResult(false)
         : _target.MayWriteWhileActiveAsync(cancellation);
 
     public async Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(
@@ -161,6 +167,8 @@ internal sealed class RuleStage : ITarget
 
     public async Task<List<string>> RecastAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
     {
+        if (_documents is not null)
+            return [.. tables.Select(table => table.FullName).Where(_documents.IsRecast)];
         if (_casts is null || _source is null || tables.Count == 0)
             return await _target.RecastAsync(tables, cancellation);
         var outdated = (await _source.DescribeAsync(cancellation))
@@ -190,7 +198,7 @@ internal sealed class RuleStage : ITarget
         IReadOnlyList<ChangeEntry> changes, Func<IReadOnlyList<ChangeEntry>, Task> write,
         CancellationToken cancellation)
     {
-        var planned = _changes.Apply(changes);
+        var planned = _changes.Apply(_documents?.Apply(changes) ?? changes);
         try
         {
             await write(await _lookups.ApplyAsync(planned, cancellation));

@@ -8,6 +8,7 @@ using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Rules.Casts;
 using Millrace.Pipelines.Rules.Casts.Syntax;
+using Millrace.Pipelines.Rules.Documents;
 using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Rules.Keyless;
 using Millrace.Pipelines.Rules.Pseudonyms;
@@ -26,9 +27,19 @@ internal sealed class TablePlans(
 {
     public TableRules Tables { get; } = new(source, sink);
 
-    public PseudonymRules Pseudonyms { get; } = PseudonymRules.Of(sink);
+    /// <summary>All pseudonyms, also those of documents.</summary>
+    public PseudonymRules Hidden { get; } = PseudonymRules.Of(sink);
 
-    public PipelineOptions Options => Pseudonyms.Options;
+    /// <summary>Those of columns. A collection's have applied before it becomes a table.</summary>
+    public PseudonymRules Pseudonyms => Documents is null ? Hidden : PseudonymRules.None;
+
+    /// <summary>What precedes each table's plan; null unless the sink is a pipeline's, and its source has documents.
+    /// </summary>
+    public DocumentPlan? Documents => field ??=
+        Options is PipelineDefinition definition && (source?.HasDocuments ?? definition.DocumentRows == true)
+            ? new(Hidden, Tables, () => Key) { Target = target } : null;
+
+    public PipelineOptions Options => Hidden.Options;
 
     /// <summary>Null unless the target derives its types from the changes. Any other one casts by itself.</summary>
     public CastRules? Casts => field ??= DerivesColumns ? new(Options.Cast) : null;
@@ -40,13 +51,14 @@ internal sealed class TablePlans(
     public Func<string, string?>? ModeOf { get => field ?? (Tables.HasModes ? Tables.ModeOf : null); init; }
 
     /// <exception cref="ConnectorException">The rules need a key, and it is missing or short.</exception>
-    public PseudonymKey Key { get => field ??= PseudonymKey.Of(Pseudonyms, sink); init; }
+    public PseudonymKey Key { get => field ??= PseudonymKey.Of(Hidden, sink); init; }
 
     public Loss AllowedLosses { get; init; }
 
     /// <summary>Whether a session needs no stage. Without rules, a target may still have tables with former casts.
     /// </summary>
-    public bool IsEmpty => Tables.All.IsEmpty && Pseudonyms.IsEmpty && ModeOf is null && Casts is null;
+    public bool IsEmpty => Tables.All.IsEmpty && Pseudonyms.IsEmpty && ModeOf is null && Casts is null
+        && Documents is null;
 
     /// <summary>Whether a table's plan can have casts, row ids or cascades.</summary>
     public bool ReshapesRows =>
@@ -65,7 +77,7 @@ internal sealed class TablePlans(
             AllowedLosses = limits?.DerivesColumns == true ? sink.AllowedLosses : Loss.None,
         };
         _ = plan.Key;
-        return plan.Pseudonyms.IsEmpty && sink.Given.ContainsKey(PipelineSettings.PseudonymsProperty)
+        return plan.Hidden.IsEmpty && sink.Given.ContainsKey(PipelineSettings.PseudonymsProperty)
             ? throw new ConnectorException($"the definition of pipeline {sink.Name} has lost its pseudonyms",
                 "give --pseudonym and --allow-columns again to the command pipeline alter")
             : plan;

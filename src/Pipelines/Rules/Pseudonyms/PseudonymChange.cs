@@ -48,9 +48,12 @@ internal sealed class PseudonymChange(
         foreach (var (table, progress) in state.Tables.Where(it => it.Value.Phase != TablePhase.Deselected))
         {
             var changed = definitions[table].SelectMany(it => it.Columns).Where(it => Changes(table, it.Name)).ToList();
-            if (changed.Count > 0 || !names.Contains(table))
+            var changesFields = context.Source?.HasDocuments == true
+                && (hasOtherKey || !FieldRules.AreAlike(before.Options, rules.Options, table));
+            if (context.Source?.HasDocuments == true ? changesFields : changed.Count > 0 || !names.Contains(table))
                 copied.Add(table);
-            var hidesMore = changed.Exists(it => rules.Hides(table, it.Name) && !before.Withholds(table, it.Name));
+            var hidesMore = (changesFields && !rules.IsEmpty)
+                || changed.Exists(it => rules.Hides(table, it.Name) && !before.Withholds(table, it.Name));
             if (progress.IsOwned && hidesMore && KeepsRows(table))
                 Report(table);
         }

@@ -69,6 +69,9 @@ internal sealed class CastRules
         where rule.Cast is null && !stored.Select(Parse).Any(rule.Replaces)
         select Idle(rule.Text, "it removes a rule that the pipeline does not have", "add to TYPE or using FUNCTION");
 
+    /// <summary>The rules that name columns. Of those that select one, the first applies.</summary>
+    public IEnumerable<CastRule> OfColumns => _ranked.Where(rule => rule.Column is not null);
+
     public CastRule? RuleOf(TableDefinition table, ColumnDefinition column) =>
         _ranked.Find(rule => rule.Selects(table, column));
 

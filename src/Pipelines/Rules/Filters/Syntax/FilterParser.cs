@@ -71,8 +71,8 @@ internal sealed partial class FilterParser(string text)
                     "<" => Test(Relation.Less, ReadConstant()),
                     ">" => Test(Relation.Greater, ReadConstant()),
                     "<>" or "!=" => new Negation(Test(Relation.Equal, ReadConstant())),
-                    ">=" => new Negation(Test(Relation.Less, ReadConstant())),
-                    "<=" => new Negation(Test(Relation.Greater, ReadConstant())),
+                    ">=" => new Negation(Test(Relation.Less, ReadConstant()) with { IsOpposite = true }),
+                    "<=" => new Negation(Test(Relation.Greater, ReadConstant()) with { IsOpposite = true }),
                     _ => throw unknown,
                 };
         }
@@ -88,7 +88,8 @@ internal sealed partial class FilterParser(string text)
     {
         var (place, isQuoted) = (Place, _token.Groups["quoted"].Success);
         var isName = isQuoted || (_token.Groups["word"].Success && !Is("TRUE") && !Is("FALSE") && !Is("NULL"));
-        return isName ? new ColumnName(SqlNames.Split(Next())[0], isQuoted, place) : throw Expected("a column");
+        return isName ? new ColumnName(isQuoted ? SqlNames.Split(Next())[0] : Next(), isQuoted, place)
+            : throw Expected("a column");
     }
 
     private FilterConstant[] ReadList()
@@ -144,7 +145,8 @@ internal sealed partial class FilterParser(string text)
         new(Place, $"it {(_token.Success ? $"has {_token.Value}" : "ends")} where it needs {what}");
 
     /// <summary>A database may read a longer number as a float.</summary>
-    [GeneratedRegex("""(?<text>(?>'[^'\0]*')+)|(?<quoted>(?>"[^"]*")+|(?>`[^`]*`)+)|(?<word>[\p{L}_][\w$]*)"""
+    [GeneratedRegex("""(?<text>(?>'[^'\0]*')+)|(?<quoted>(?>"[^"]*")+|(?>`[^`]*`)+)"""
+        + @"|(?<word>[\p{L}_][\w$]*(\.[\w$]+)*)"
         + @"|(?<number>-?[0-9]{1,30}(\.[0-9]{1,30})?(?![\w.]))|[<>=!]+|[\w.]+|\S")]
     private static partial Regex Token();
 }

@@ -1,0 +1,94 @@
+using System.Text.Json.Serialization;
+using Millrace.Connect.Copying;
+using Millrace.Connect.Journal;
+using Millrace.Connect.Transforms;
+using Millrace.Pipelines.Products;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
+
+namespace Millrace.Pipelines.Rules.Documents;
+
+/// <param name="Types">Those that hold all values that it has had.</param>
+/// <param name="IsId">Whether it has each document's _id, because no document has had a field of its name.</param>
+internal sealed record FieldColumn(string Name, FieldTypes Types, bool IsId = false);
+
+/// <summary>
+/// The table of a collection: the _id as text, the whole document, and a column for each outermost field. A target's
+/// checkpoint stores it. Immutable.
+/// </summary>
+/// <param name="Columns">None ever leaves or changes its place.</param>
+internal sealed record CollectionTable(IReadOnlyList<FieldColumn> Columns)
+{
+    public static readonly Field IdField = new(DocumentRow.Id, Schema.String);
+    public static readonly Field WholeField = new(DocumentToRow.Document, DocumentToRow.Json);
+
+    private const string Product = "documents";
+    private const int OwnColumns = 2;
+
+    public static CollectionTable Empty { get; } = new(Columns: []);
+
+    public static Schema Key { get; } = Schema.Struct(DocumentToRow.RowName + "Key", null, IdField);
+
+    [JsonIgnore]
+    public Schema Row => field ??= RowSchemaOf(
+        [IdField, WholeField, .. Columns.Select(it => new Field(it.Name, FieldType.Of(it.Types).Schema))]);
+
+    /// <summary>By the names of the fields that fill them.</summary>
+    private Dictionary<string, int> Places =>
+        field ??= Columns.Index().ToDictionary(it => it.Item.IsId ? DocumentRow.Id : it.Item.Name, it => it.Index);
+
+    public static Schema RowSchemaOf(IReadOnlyList<Field> fields) =>
+        Schema.Struct(DocumentToRow.RowName, null, fields).AsOptional();
+
+    public DescribedTable Describe(DescribedTable collection) => collection with
+    {
+        Row = Row,
+        Key = [DocumentRow.Id],
+        Creation = new Migration(Product, Before: null, DefinitionOf(collection.Table.Names)),
+    };
+
+    /// <summary>The columns of an earlier table that have another type or meaning in this one.</summary>
+    public List<string> RetypedSince(CollectionTable earlier) =>
+    [
+        .. from it in earlier.Columns.Zip(Columns, (old, now) => (old, now))
+           where it.old.IsId != it.now.IsId || FieldType.Of(it.old.Types).Flag != FieldType.Of(it.now.Types).Flag
+           select it.old.Name,
+    ];
+
+    public Migration MigrationFrom(CollectionTable earlier, JournalTable names) =>
+        new(Product, earlier.DefinitionOf(names), DefinitionOf(names));
+
+    /// <summary>
+    /// A value that no column holds is only in the whole document. A copy or a comparison can meet one, if the
+    /// document has changed since the columns were chosen. That change then widens the table.
+    /// </summary>
+    public Struct RowOf(DocumentRow document, TargetLimits target)
+    {
+        var values = new Value[OwnColumns + Columns.Count];
+        (values[0], values[1]) = (Value.Of(document.Key), Value.Of(document.Whole?.GetRawText()));
+        foreach (var member in document.Fields)
+        {
+            if (Places.TryGetValue(member.Name, out var place))
+                Put(place, member);
+        }
+        if (Places.TryGetValue(DocumentRow.Id, out var ofId) && document.TypedId is { } id)
+            Put(ofId, id);
+        return new Struct(Row, values);
+
+        void Put(int place, DocumentField member)
+        {
+            var type = FieldType.Of(Columns[place].Types);
+            if (FieldType.Holding(member, type.Flag, target) != FieldTypes.None)
+                values[OwnColumns + place] = type.Convert(member);
+        }
+    }
+
+    private TableDefinition DefinitionOf(JournalTable names) => new(names.Schema, names.Name,
+        [
+            new(1, IdField.Name, FieldType.Of(FieldTypes.Text).Name) { NotNull = true },
+            new(2, WholeField.Name, FieldType.Of(FieldTypes.Json).Name),
+            .. Columns.Select(
+                (it, i) => new ColumnDefinition(OwnColumns + 1 + i, it.Name, FieldType.Of(it.Types).Name)),
+        ],
+        [IdField.Name]);
+}

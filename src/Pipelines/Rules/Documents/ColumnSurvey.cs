@@ -1,0 +1,74 @@
+using System.Text;
+using Millrace.Pipelines.Products;
+
+namespace Millrace.Pipelines.Rules.Documents;
+
+/// <summary>Widens a collection's table until it holds some documents. Single use.</summary>
+/// <param name="isReserved">Whether a later rule needs a name.</param>
+internal sealed class ColumnSurvey(CollectionTable stored, TargetLimits target, Func<string, bool> isReserved)
+{
+    private const string TypedId = "id";
+    private const int MaxColumns = 250, MaxNameBytes = 63, MaxUnlisted = 10;
+
+    /// <summary>Several targets and their readers ignore the case of names.</summary>
+    private readonly OrderedDictionary<string, FieldColumn> _columns = new(
+        stored.Columns.Select(it => KeyValuePair.Create(it.Name, it)), StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>The stored columns whose next value need not fit their types.</summary>
+    private readonly HashSet<string> _untyped = [];
+
+    /// <summary>Whether the table keeps old rows, and so can give a column neither another type nor other values.
+    /// </summary>
+    public bool KeepsVersions { get; init; }
+
+    /// <summary>Some of the fields that get no column.</summary>
+    public HashSet<string> Unlisted { get; } = [];
+
+    /// <summary>The stored instance if it holds all the documents.</summary>
+    public CollectionTable Table => _columns.Values.SequenceEqual(stored.Columns) ? stored : new([.. _columns.Values]);
+
+    /// <summary>Lets only the documents that follow decide the types of their fields.</summary>
+    public void ForgetTypes() => _untyped.UnionWith(_columns.Keys);
+
+    public void Add(DocumentRow document)
+    {
+        foreach (var member in document.Fields)
+            Add(member);
+        var ofId = _columns.GetValueOrDefault(TypedId);
+        if (!KeepsVersions && ofId is not { IsId: false } && document.TypedId is { } id)
+            Widen(ofId ?? new FieldColumn(TypedId, FieldTypes.All, IsId: true), id);
+    }
+
+    private void Add(DocumentField member)
+    {
+        var column = _columns.GetValueOrDefault(member.Name);
+        if (column is { IsId: false } && column.Name == member.Name)
+            Widen(column, member);
+        else if (column is null ? CanAdd(member.Name) : column.IsId && CanTake(column, member.Name))
+            Widen(new FieldColumn(member.Name, FieldTypes.All), member);
+        else if (Unlisted.Count < MaxUnlisted)
+            Unlisted.Add(member.Name);
+    }
+
+    private bool CanAdd(string name) => _columns.Count < MaxColumns
+        && !string.IsNullOrWhiteSpace(name) && Encoding.UTF8.GetByteCount(name) <= MaxNameBytes
+        && !name.Any(char.IsControl) && !IsOwn(name) && !isReserved(name) && target.Columns?.TakesName(name) == true;
+
+    /// <summary>A column that the target has already keeps the case of its name.</summary>
+    private bool CanTake(FieldColumn ofId, string name) => name == ofId.Name || !stored.Columns.Any(it => it.IsId);
+
+    private static bool IsOwn(string name) => CollectionTable.Empty.Row.Fields?
+        .Any(own => own.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) == true;
+
+    private void Widen(FieldColumn column, DocumentField member)
+    {
+        var among = _untyped.Remove(column.Name) ? FieldTypes.All : column.Types;
+        var types = FieldType.Holding(member, among, target);
+
+        // JavaScript writes 10 as an integer, and 10.5 as a double.
+        if (KeepsVersions && member.Schema.Type == "int32" && among == FieldTypes.All)
+            types &= ~FieldTypes.Integer;
+        if (types != column.Types)
+            _columns[column.Name] = column with { Types = types };
+    }
+}
