@@ -58,6 +58,8 @@ internal sealed class PipelineScope(OpenPipeline pipeline)
             return $"--where leaves out rows of {NameList.Of(filtered)}";
         if (_stored.Definition.SourceName is not null)
             return "--source-name gives the tables other keys, and they may have the rows of other sources";
+        if (_stored.Pair.Target.IsRelational && _stored.Definition is not { TablePrefix: null, TargetSchema: null })
+            return "--table-prefix or --target-schema keeps the tables apart from those of other sources";
         if (_stored.Definition.Rules.Values.FirstOrDefault(rule => rule.Mode is not null) is { } versioned)
             return $"--mode keeps rows of {versioned.Table.FullName} that the source no longer has";
         if (_stored.Definition is not { Pseudonym: [], AllowColumns: [] })
