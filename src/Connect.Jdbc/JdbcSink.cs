@@ -128,7 +128,7 @@ public sealed partial class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory,
         await using var database = await ConnectAsync(sink, cancellation);
         var naming = new Tables(database, _ => { });
         return [.. tables.Select(it => it.Table.Names)
-            .Select(it => SharedTables.ProblemOf(it.FullName, naming.NameOf(it), database.Dialect)).OfType<string>()];
+            .Select(it => VersionTables.ProblemOf(it.FullName, naming.NameOf(it), database.Dialect)).OfType<string>()];
     }
 
     ITargetWatch? ICutoverTarget.NewWatch(TargetContext context, IReadOnlyList<JournalTable> tables) =>

@@ -31,8 +31,15 @@ public sealed class MySqlScheme(string name) : SourceScheme(name), IScriptSource
 
     internal override bool HidesCascades => true;
 
-    /// <summary>MariaDB's binlog has only the second in which each statement began.</summary>
-    internal override bool HasCommitTimes => Name != "mariadb";
+    /// <summary>MariaDB's binlog has only the second in which each statement began, so its versions are uncertain.
+    /// </summary>
+    internal override bool HasCommitTimes => true;
+
+    /// <summary>The binlog has each statement, from which a migration gets its columns' ids.</summary>
+    internal override bool ShowsRenames => true;
+
+    internal override string WithDefinitions(string state, Func<TableDefinition, TableDefinition> change) =>
+        SchemaHistory.WithDefaults(state, change);
 
     /// <summary>Either scheme may lead to MySQL or to MariaDB.</summary>
     internal override bool MayDifferFrom(TargetScheme target) => true;

@@ -33,7 +33,7 @@ public sealed partial class PostgresScheme() : SourceScheme("postgresql"), IScri
 
     internal override bool HasCommitTimes => true;
 
-    internal override bool HasLastingColumnIds => true;
+    internal override bool ShowsRenames => true;
 
     internal override string WithDefinitions(string state, Func<TableDefinition, TableDefinition> change) =>
         TrackedTables.Rewrite(state, change);

@@ -25,7 +25,13 @@ internal static class JdbcLimits
         TakesPrefix = true,
     };
 
-    public static TargetLimits MySql { get; } = Of("MySQL, MariaDB") with { TakesKeyless = true, MaxDigits = 65 };
+    public static TargetLimits MySql { get; } = Of("MySQL, MariaDB") with
+    {
+        TakesKeyless = true,
+        ScansRows = true,
+        TakesPrefix = true,
+        MaxDigits = 65,
+    };
 
     public static TargetLimits SqlServer { get; } = OfRows("SQL Server") with
     {

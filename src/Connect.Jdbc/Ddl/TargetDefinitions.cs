@@ -44,6 +44,18 @@ internal sealed class TargetDefinitions(Database database)
     public async Task<TableDefinition?> FindAsync(TableName name, CancellationToken cancellation) =>
         (await ReadAsync([name], cancellation)).Values.FirstOrDefault();
 
+    /// <summary>
+    /// The step that creates a schema, unless it exists or is null. CREATE SCHEMA IF NOT EXISTS would need its
+    /// privilege even where the schema exists.
+    /// </summary>
+    public async Task<List<MigrationStep>> SchemaCreationAsync(string? schema, CancellationToken cancellation)
+    {
+        var schemas = IsPostgres ? "pg_namespace WHERE nspname" : "information_schema.schemata WHERE schema_name";
+        return schema is not null && await database.QueryAsync(
+            $"SELECT 1 FROM {schemas} = {database.Dialect.Literal(schema)}", cancellation) is []
+            ? [new($"CREATE SCHEMA {database.Dialect.Quote(schema)}")] : [];
+    }
+
     /// <summary>The steps after which no change of another table reaches a table's rows, or fails at them.</summary>
     public async Task<List<MigrationStep>> UnlinkingAsync(TableName name, CancellationToken cancellation)
     {

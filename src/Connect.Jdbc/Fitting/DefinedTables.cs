@@ -29,10 +29,11 @@ internal sealed class DefinedTables(Database database, SchemaEditor editor, Foll
             var early = table.Table.EarlyPrerequisites;
             if (!early.All(IsSequence))
                 await PrepareObjectsAsync(table, early, cancellation);
+            var schema = await _catalog.SchemaCreationAsync(database.Settings.Tenancy.TargetSchema, cancellation);
             var sequences = await MissingAsync(table, early, cancellation);
             await editor.AtomicallyAsync(async () =>
             {
-                await RunAsync(table, sequences, cancellation);
+                await RunAsync(table, [.. schema, .. sequences], cancellation);
                 await CreateAsync(table, cancellation);
             }, cancellation);
         }

@@ -96,6 +96,17 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
         }, cancellation);
     }
 
+    /// <summary>Stops if a table that is new to the pipeline has rows in the target.</summary>
+    public async Task RequireUnusedAsync(string table, TableName name, CancellationToken cancellation)
+    {
+        if (await database.DescribeAsync(name, cancellation) is null)
+            return;
+        if (await database.HasRowsAsync(name, cancellation))
+            throw Refused(table, $"table {table} is new to the pipeline, but the target's {name} has rows already "
+                + $"({await database.CountRowsAsync(name, cancellation)})",
+                "rename or drop that table, and resume. To replace its rows with those of the source,", "--adopt");
+    }
+
     /// <summary>Stops with all findings at once, if there are any.</summary>
     public void RequireNone(string table, IEnumerable<Finding> findings)
     {

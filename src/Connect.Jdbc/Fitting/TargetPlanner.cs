@@ -56,6 +56,8 @@ internal sealed class TargetPlanner(Database database, bool adopts)
         var found = await _catalog.ReadAsync(defined.Select(table => table.Name), cancellation);
         if (defined.Exists(table => table.Prerequisites.Count > 0))
             _knownObjects.UnionWith(await _catalog.ObjectsAsync(cancellation));
+        var schema = await _catalog.SchemaCreationAsync(database.Settings.Tenancy.TargetSchema, cancellation);
+        _plan.Before.AddRange(schema.Select(step => step.Sql));
         _rehearsed.AddRange(_plan.Before.Select(sql => new MigrationStep(sql) { IsOptional = true }));
 
         // The rehearsal may not reach every table, so objects come as early as they can.
@@ -76,6 +78,10 @@ internal sealed class TargetPlanner(Database database, bool adopts)
             await RequiredKeys.CheckAsync(database, defined.Where(it => !found.ContainsKey(it.Name)), cancellation));
         if (await new SourceCode(database).FindAsync(_needed, cancellation) is { } code)
             RefuseCode(code);
+
+        // MySQL could not undo the schema that its temporary tables would need.
+        if (!IsPostgres && schema is not [])
+            return _plan;
 
         // The sink's preflight reports a session that cannot write.
         if (_plan.Findings.Concat(await database.CheckAsync(cancellation)).All(it => it.Severity == Severity.Hint))

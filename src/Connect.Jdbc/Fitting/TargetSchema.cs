@@ -105,7 +105,7 @@ internal sealed class TargetSchema(
             .OrderBy(it => IsForeign(it) || !found.ContainsKey(it.Name)))
         {
             if (IsForeign(table) && (table.Definition is null || found.ContainsKey(table.Name)))
-                await RequireUnusedAsync(table, cancellation);
+                await _editor.RequireUnusedAsync(table.FullName, table.Name, cancellation);
             if (database.Settings.Documents == DocumentMode.Whole && order.Incomplete.Contains(table.FullName)
                 && !known.ContainsKey(table.Name))
                 await RememberColumnsAsync(table, cancellation);
@@ -312,17 +312,6 @@ internal sealed class TargetSchema(
         await _missed.FollowAsync(order, cancellation);
 
         TableName Qualified(TableName name) => name with { Schema = name.Schema ?? standard };
-    }
-
-    private async Task RequireUnusedAsync(WantedTable table, CancellationToken cancellation)
-    {
-        if (await database.DescribeAsync(table.Name, cancellation) is null)
-            return;
-        if (await database.HasRowsAsync(table.Name, cancellation))
-            throw _editor.Refused(table.FullName,
-                $"table {table.FullName} is new to the pipeline, but the target's {table.Name} has rows already "
-                + $"({await database.CountRowsAsync(table.Name, cancellation)})",
-                "rename or drop that table, and resume. To replace its rows with those of the source,", "--adopt");
     }
 
     /// <summary>The columns that a collection's table has before its first document are the user's.</summary>

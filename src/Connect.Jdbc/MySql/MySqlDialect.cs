@@ -136,6 +136,16 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         _ => Value.Of(text),
     };
 
+    /// <summary>A comparison of two rows would use no range of the index.</summary>
+    public override string Follows(IReadOnlyList<Column> columns, IReadOnlyList<string> texts) =>
+        columns.Zip(texts, (column, text) => (Name: Quote(column.Name), Value: Constant(column, text))).Reverse()
+            .Aggregate("FALSE", (later, it) => $"({it.Name} > {it.Value} OR ({it.Name} = {it.Value} AND {later}))");
+
+    /// <summary>A subquery cannot read the table from which its statement deletes.</summary>
+    public override string DeleteUnmatched(string table, string condition, string match, string required) =>
+        $"DELETE gone FROM {table} AS gone LEFT JOIN {table} AS live ON {match} "
+        + $"WHERE {condition} AND live.{required} IS NULL";
+
     public override string JoinExactly(IEnumerable<string> expressions) =>
         $"CAST({ConcatWithCommas(expressions)} AS BINARY)";
 

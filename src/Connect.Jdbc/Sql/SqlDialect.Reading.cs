@@ -1,3 +1,4 @@
+using Millrace.Connect.Jdbc.Values;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 
@@ -21,4 +22,16 @@ internal abstract partial class SqlDialect
 
     /// <param name="text">The result of <see cref="Print"/>.</param>
     public virtual Value ReadPrinted(LogicalKind kind, string text) => Value.Of(text);
+
+    /// <summary>The condition for the rows that follow one in the order of some columns.</summary>
+    /// <param name="texts">The results of <see cref="Print"/> for that row.</param>
+    public virtual string Follows(IReadOnlyList<Column> columns, IReadOnlyList<string> texts) =>
+        $"({Quote(columns)}) > ({string.Join(", ", texts.Select(Literal))})";
+
+    /// <summary>Deletes the rows of a table, named gone, for which it has no row named live.</summary>
+    /// <param name="match">Compares the two rows.</param>
+    /// <param name="required">A quoted column that is never null.</param>
+    public virtual string DeleteUnmatched(string table, string condition, string match, string required) =>
+        $"DELETE FROM {table} AS gone WHERE {condition} "
+        + $"AND NOT EXISTS (SELECT live.{required} FROM {table} AS live WHERE {match})";
 }

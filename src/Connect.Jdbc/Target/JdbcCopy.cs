@@ -93,10 +93,9 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
         }
         await Suspension.SuspendAsync(cancellation);
         var unfitted = await VersionsOfDividedAsync(cancellation);
-        if (Database.Settings.SharesTables)
-            await new SharedTables(Database, target.Context).PrepareAsync(order, target.NameOf, cancellation);
-        else
-            await FitAsync(own, cancellation);
+        var mirrors = await new VersionTables(Database, target.Context).PrepareAsync(own, target.NameOf, cancellation);
+        if (!Database.Settings.SharesTables)
+            await FitAsync(mirrors, cancellation);
         target.ReportMigrationsTo(_schema.NoteMigration);
         target.ForgetCatalog();
         await ChooseOrderedAsync(unfitted, cancellation);

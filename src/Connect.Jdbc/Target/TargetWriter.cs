@@ -162,7 +162,8 @@ internal sealed class TargetWriter
     /// <summary>Tells a copy of the migrations that other tables follow meanwhile. Null ends that.</summary>
     public void ReportMigrationsTo(Action<Migration>? copy) => _streamed.Migrated = copy;
 
-    public CopyReason? CopyReasonAfter(Migration migration) => _streamed.CopyReasonAfter(migration);
+    public CopyReason? CopyReasonAfter(Migration migration) =>
+        VersionTables.Concerns(Database, migration) ? null : _streamed.CopyReasonAfter(migration);
 
     public Precedence PrecedenceOf(Migration migration) => Database.HasTransactionalDdl || _migrator is null
         ? Precedence.None : _streamed.PrecedenceOf(Database.Settings.Casts.Apply(migration));
@@ -277,7 +278,9 @@ internal sealed class TargetWriter
     {
         foreach (var change in changes)
         {
-            if (change.Table is not { } table || change.Offset <= _stored.AppliedThrough)
+            // A version has no offset, and recognises a repeated change by itself.
+            var isVersion = change.Row is { IsDerived: true };
+            if (change.Table is not { } table || (!isVersion && change.Offset <= _stored.AppliedThrough))
                 continue;
             await Claims.AdmitAsync(table, cancellation);
             if (change.Migration is { } migration)
@@ -288,7 +291,7 @@ internal sealed class TargetWriter
                 continue;
             }
             _changes.Add(change);
-            _lastOffset = change.Offset;
+            _lastOffset = isVersion ? _lastOffset : change.Offset;
         }
     }
 
@@ -299,7 +302,8 @@ internal sealed class TargetWriter
         var partition = 1 + BinaryPrimitives.ReadUInt16BigEndian((Durable?.Journal ?? default).ToByteArray());
         if (_migrator is null || _rows.Convert(table, change, partition) is not { } record)
             return;
-        if (Database.Settings.TakesKeyless && !Database.Settings.SkippedMigrations.Contains(record.Id))
+        var hasVersions = VersionTables.Concerns(Database, migration);
+        if (!hasVersions && Database.Settings.TakesKeyless && !Database.Settings.SkippedMigrations.Contains(record.Id))
             migration = _streamed.Admit(migration);
         await FlushAsync(cancellation);
         var name = NameOf(table);
@@ -307,8 +311,8 @@ internal sealed class TargetWriter
             await PrepareImplicitCommitAsync(name, migration, cancellation);
         var suspension = new Suspension(Database, [name]);
         await suspension.SuspendAsync(cancellation);
-        if (Database.Settings.SharesTables)
-            await new SharedTables(Database, Context).ExtendAsync(name, migration, cancellation);
+        if (hasVersions)
+            await new VersionTables(Database, Context).ExtendAsync(name, migration, cancellation);
         else
             await _migrator.ApplyAsync(record, migration, name, cancellation);
         await suspension.SuspendAsync(cancellation);

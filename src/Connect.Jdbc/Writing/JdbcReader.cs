@@ -160,7 +160,8 @@ internal sealed class JdbcReader(Database database) : IRowRemover, IRowScanner, 
             }
             if (page.Count < ScannedAtOnce)
                 yield break;
-            after = $" AND ({names}) > ({string.Join(", ", page[^1].Select(part => dialect.Literal(part ?? "")))})";
+            after = " AND "
+                + dialect.Follows(key.ConvertAll(it => ColumnOf(it.Name)), [.. page[^1].Select(part => part ?? "")]);
         }
 
         Column ColumnOf(string name) => _tables.ColumnOf(table, name) ?? throw new ConnectorException(
@@ -198,23 +199,28 @@ internal sealed class JdbcReader(Database database) : IRowRemover, IRowScanner, 
         var dialect = database.Dialect;
         var rows = dialect.RowsOf(target);
         var tuples = versions.Values.Select(values => $"({string.Join(", ", values.Select(dialect.Literal))})");
-        var selected = $"({Names(versions.Columns)}) IN ({string.Join(", ", tuples)})";
+        var selected = $"({Names("gone", versions.Columns)}) IN ({string.Join(", ", tuples)})";
         if (deletes)
         {
             // The last condition spares a row that the pipeline inserts again while the statement runs.
-            var isLive = versions.Current is { } flag ? Names([flag]) : $"NOT {Names([versions.Deleted])}";
-            var ofSameRow = versions.Key.Select(name => $"live.{Names([name])} = gone.{Names([name])}");
-            var liveRow = $"SELECT 1 FROM {rows} AS live WHERE {string.Join(" AND ", ofSameRow)} AND {isLive}";
-            await database.QueryAsync($"{dialect.PrintSettings}DELETE FROM {rows} AS gone "
-                + $"WHERE {selected} AND NOT EXISTS ({liveRow}) AND NOT ({isLive})", cancellation);
+            var match = versions.Key.Select(name => $"live.{Name(name)} = gone.{Name(name)}").Append(IsLive("live"));
+            var delete = dialect.DeleteUnmatched(
+                rows, $"{selected} AND NOT ({IsLive("gone")})", string.Join(" AND ", match), Name(versions.Deleted));
+            await database.QueryAsync(dialect.PrintSettings + delete, cancellation);
         }
         var count = await database.ReadValuesAsync(
-            $"{dialect.PrintSettings}SELECT COUNT(*) FROM {rows} WHERE {selected}", cancellation);
+            $"{dialect.PrintSettings}SELECT COUNT(*) FROM {rows} AS gone WHERE {selected}", cancellation);
         return long.Parse(count[0][0]!, CultureInfo.InvariantCulture);
 
-        string Names(IEnumerable<string> fields) => string.Join(", ", fields.Select(field => dialect.Quote(
-            _tables.ColumnOf(target, field)?.Name ?? throw new ConnectorException(
-                $"table {target.Name} in the target lacks the column {field}", "delete its versions yourself"))));
+        string IsLive(string row) =>
+            versions.Current is { } flag ? $"{row}.{Name(flag)}" : $"NOT {row}.{Name(versions.Deleted)}";
+
+        string Names(string row, IEnumerable<string> fields) =>
+            string.Join(", ", fields.Select(field => $"{row}.{Name(field)}"));
+
+        string Name(string field) => dialect.Quote(_tables.ColumnOf(target, field)?.Name
+            ?? throw new ConnectorException(
+                $"table {target.Name} in the target lacks the column {field}", "delete its versions yourself"));
     }
 
     public ValueTask DisposeAsync() => database.DisposeAsync();

@@ -2,8 +2,11 @@ using System.IO.Compression;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.MySql.Ddl;
+using Millrace.Connect.MySql.Types;
 using Millrace.Connect.Sources;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.MySql.History;
 
@@ -28,6 +31,29 @@ internal sealed record SchemaHistory(
             return null;
         using var json = new BrotliStream(new MemoryStream(Convert.FromBase64String(text)), CompressionMode.Decompress);
         return JsonSerializer.Deserialize(json, HistoryJson.Default.SchemaHistory);
+    }
+
+    /// <summary>Returns a capture's state with only those defaults of columns that a function leaves.</summary>
+    public static string WithDefaults(string state, Func<TableDefinition, TableDefinition> change)
+    {
+        if (JsonNode.Parse(state, null, CaptureOffset.Deep) is not { } json || json["source"] is not { } source
+            || Parse(source) is not { } stored)
+            return state;
+        var changed = stored with { Tables = Array.ConvertAll(stored.Tables, Changed) };
+        source[Member] = JsonNode.Parse(changed.ToJson())?[Member]?.DeepClone();
+        return json.ToJsonString();
+
+        DeclaredTable Changed(DeclaredTable table)
+        {
+            var columns = table.Columns.Select(
+                (it, at) => new ColumnDefinition(at + 1, it.Name, it.Type) { Default = it.Default });
+            var kept = change(new TableDefinition(table.Name.Database, table.Name.Table, [.. columns], []));
+            return table with
+            {
+                Columns = [.. table.Columns.Select(it => it.Default == kept.Find(it.Name)?.Default ? it
+                    : it with { Default = null, DefaultKind = DefaultKind.None })],
+            };
+        }
     }
 
     public void CopyTo(Catalog catalog)

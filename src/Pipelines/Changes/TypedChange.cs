@@ -2,6 +2,7 @@ using Millrace.Connect.Journal;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Journal;
+using Millrace.Schemas.Json;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Changes;
@@ -59,6 +60,16 @@ internal sealed record TypedChange(JournalTable Table, ChangeOperation Operation
     /// <summary>The key for a message; empty if it has none.</summary>
     public string KeyText => Key is null ? "" : new Struct(Key.Schema,
         Key.Values.Select(value => value.Verbatim is { } text ? Value.Of(text) : value).ToArray()).ToString();
+
+    /// <summary>The source's id of its transaction; null if the capture gives none.</summary>
+    public string? TransactionId()
+    {
+        // The envelope of a stored row has the blocks of its table's first row.
+        var block = Origin?.Entry.Row is { } stored ? stored.Events.BlocksOf(stored).Transaction : null;
+        if (block is null)
+            return Origin?.Envelope?.Child("transaction")?["id"].Text;
+        return block is [(byte)'{', ..] ? Value.OfJson(JsonMembers.Find(block, "id"u8).ToArray()).Text : null;
+    }
 
     public bool HasHeader(string name) => TypedChanges.HeaderOf(Headers, name) is not null;
 

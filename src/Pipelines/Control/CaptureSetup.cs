@@ -31,7 +31,7 @@ internal sealed record CaptureChoice(NearbySource? Shared, string? Topics)
     {
         Topics = Topics,
         Compatibility = Topics is null || defaults.WritesTopicsOnRequest ? reader.Compatibility
-            : Compatibility.Columns.First(it => it.WritesTopicsOnRequest).Name,
+            : TopicOptions.FirstWithOwn,
     };
 }
 

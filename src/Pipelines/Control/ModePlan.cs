@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Rules;
+using Millrace.Pipelines.Rules.Cascades;
 using Millrace.Pipelines.Rules.Modes;
 using Millrace.Pipelines.Rules.Pseudonyms;
 
@@ -20,9 +22,14 @@ internal sealed class ModePlan(ConnectorConfig sink, ImmutableDictionary<string,
         var pseudonyms = PseudonymRules.Of(sink.Given);
         var mirrors = written.Where(name => stored.GetValueOrDefault(name)?.Mode is null).ToHashSet();
         var usual = Tenancy.Of(sink.Given).SourceName is null ? null : TableRule.SharedMirror;
+        var cascades = new TableRules(source: null, sink.Given);
         foreach (var table in tables)
         {
             var name = table.Names.FullName;
+            if (MissedCascades.OfVersions(table.Published, cascades) is { } missed)
+                yield return new Finding(usual is null ? Impossible : LayoutPlan.Unfit, missed,
+                    $"leave the table out with --exclude {table.Listed}. If those actions never run, give "
+                    + "--ignore-cascades");
             var rule = rules.GetValueOrDefault(name) ?? new TableRule(table.Names);
             if ((rule.Mode ?? usual) is not { } mode)
                 continue;

@@ -110,6 +110,8 @@ internal sealed partial class PipelineChange(
         RequireKnownMigrations();
         _found.AddRange(IdleAcceptances());
         _wanted = _wanted.With(request);
+        if (stored.Status.IsStream)
+            TopicOptions.CheckRules(_wanted);
         if (TenancyOptions.Of(_wanted) != TenancyOptions.Of(stored.Definition))
             throw new ConnectorException($"{Tenancy.Options} cannot change, because they identify the rows of "
                 + $"pipeline {stored.Name}", "create a pipeline with another --name");
@@ -251,12 +253,16 @@ internal sealed partial class PipelineChange(
     {
         var changes = await TakeRulesAsync(capture);
         var (former, defaults) = (new PseudonymRules(stored.Definition), DefaultsOf(_wanted));
-        if (changes || hasOtherSelection || request.IncludeColumns.Count > 0 || defaults != Defaults)
+        var namesColumns = request.IncludeColumns.Count + request.Pseudonym.Count > 0;
+        if (changes || hasOtherSelection || namesColumns || defaults != Defaults)
         {
-            var tables = _wanted.Pseudonym is [] ? []
-                : await new SourceSurvey(connectors.Plugins, capture.ResolveFor(stored.Name)).TablesAsync(cancellation);
-            _wanted = NewColumns.Decide(_wanted, former, request, defaults, SurveyedTable.DefinitionsOf(tables));
-            changes |= !PseudonymOptions.AreSame(former.Decided, _wanted.DecidedColumns);
+            var config = capture.ResolveFor(stored.Name);
+            var tables = _wanted.Pseudonym is [] ? [] : SurveyedTable.DefinitionsOf(
+                await new SourceSurvey(connectors.Plugins, config).TablesAsync(cancellation));
+            _wanted = NewColumns.Decide(_wanted, former, request, defaults, tables);
+            _wanted = await TextForms.DecideAsync(_wanted, tables, _source, config, cancellation);
+            changes |= !PseudonymOptions.AreSame(former.Decided, _wanted.DecidedColumns)
+                || !PseudonymOptions.AreSame(stored.Definition.HashedForms, _wanted.HashedForms);
         }
         if (RuleNeeds.Pseudonyms.Fits(Pair))
             sink.Set(PseudonymKey.ChangeOf(former, new(_wanted), sink.Properties, defaults));

@@ -78,7 +78,9 @@ internal sealed partial class PipelineSetup(
     private PipelineSetup WithDefaults()
     {
         var server = connectors.Plugins.Context.Compatibility;
-        var full = request with { Compatibility = server.NameToStore(request.Compatibility) };
+        var needsOwnTopics = Pair.IsStream && PseudonymOptions.AreIn(request) && !server.WritesTopicsOnRequest;
+        var chosen = request.Compatibility ?? (needsOwnTopics ? TopicOptions.FirstWithOwn : null);
+        var full = request with { Compatibility = server.NameToStore(chosen) };
         var writesOnRequest = server.OfObject(full.Compatibility).WritesTopicsOnRequest;
         if (Pair.IsStream || (writesOnRequest && TopicOptions.AreRequestedBy(request)))
             full = full with { Events = TopicOptions.EventsFor(request, isOfSql: false) };
@@ -107,6 +109,8 @@ internal sealed partial class PipelineSetup(
         _found.AddRange(
             [.. tables.SelectMany(survey.Check), .. await survey.CheckNamesAsync(Given, tables, cancellation)]);
 
+        definition = await TextForms.DecideAsync(
+            definition, SurveyedTable.DefinitionsOf(tables), Pair.Source, capture, cancellation);
         _found.AddRange(AskAboutTimes(tables));
         var opposite = new OppositePipelines(connectors, definition);
         if (!IsWayBack)

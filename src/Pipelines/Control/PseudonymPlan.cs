@@ -76,7 +76,7 @@ internal sealed class PseudonymPlan(
         if (_after.NeedsKey && !_before.NeedsKey && _after.Options.PseudonymKey is null)
             found.Add(Hint("pseudonym_key_kept", "Millrace keeps the key of the pseudonyms with the pipeline, so no "
                 + "other pipeline can make the same ones", "none is needed. To use your own, give --pseudonym-key"));
-        if (capture[JournalProperties.WritesTopics] || capture[JournalProperties.Streams].Count > 0)
+        if (capture[JournalProperties.WritesTopics] || capture[JournalProperties.Streams].Any(it => it != sink.Name))
             found.Add(Hint("column_in_topics", "only the target has the rules, so the tables' topics have clear values",
                 "give --no-topics, or restrict who may read the topics"));
         return found;

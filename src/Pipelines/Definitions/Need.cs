@@ -8,8 +8,8 @@ internal abstract record Need(string Words)
 {
     public static readonly Need Columns = new OfSource("columns", it => !it.HasDocuments);
     public static readonly Need Described = new OfSource("table definitions", it => it.HasDefinitions);
-    public static readonly Need CommitTimes = new OfSource("exact commit times", it => it.HasCommitTimes);
-    public static readonly Need ColumnIds = new OfSource("lasting column ids", it => it.HasLastingColumnIds);
+    public static readonly Need CommitTimes = new OfSource("times of changes", it => it.HasCommitTimes);
+    public static readonly Need Renames = new OfSource("recognisable renames", it => it.ShowsRenames);
     public static readonly Need Conditions = new OfSource("filtered reads", it => it.Filters is not null);
     public static readonly Need UnloggedCascades = new OfSource("unlogged cascades", it => it.HidesCascades);
 
@@ -19,17 +19,15 @@ internal abstract record Need(string Words)
     public static readonly Need Orders = new OfTarget("sort a table", it => it.Target.Limits.TakesOrder);
     public static readonly Need Partitions = new OfTarget("partition a table", it => it.Target.Limits.TakesPartitions);
     public static readonly Need Prefixes = new OfTarget("prefix its tables", it => it.Target.Limits.TakesPrefix);
-    public static readonly Need AnySchema = new OfTarget("choose a schema", it => it.Target.IsRelational);
+
+    public static readonly Need AnySchema =
+        new OfTarget("choose a schema", it => it.Target is { IsRelational: true, HasDefinitions: true });
 
     public static readonly Need Sessions =
         new OfTarget("commit several sessions in order", it => it.Target.Limits.AppliesInSessions);
 
     public static readonly Need Conversion = new OfTarget("convert the source's types",
         it => it.Target.Limits.DerivesColumns || (it.Target.HasDefinitions && it.Source.MayDifferFrom(it.Target)));
-
-    /// <summary>A relational target repeats unlogged cascades by its own foreign keys, which versions cannot have.
-    /// </summary>
-    public static readonly Need NoOwnCascades = new OfTarget("do without foreign keys", it => !it.AppliesCascades);
 
     public static readonly Need Keyed = new OfSettings("a target that writes by key", (_, it) => it.IsKeyed);
 

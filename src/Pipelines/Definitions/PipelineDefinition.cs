@@ -41,6 +41,12 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
     /// </summary>
     public IReadOnlyDictionary<string, string[]>? DecidedColumns { get; init; }
 
+    /// <summary>
+    /// By the full names of hashed columns, how their values become one text, such as by lower case. Null if all are
+    /// hashed as they are.
+    /// </summary>
+    public IReadOnlyDictionary<string, string>? HashedForms { get; init; }
+
     public static ImmutableDictionary<string, TableRule> RulesOf(IReadOnlyDictionary<string, string> sink) =>
         sink.TryGetValue(Property, out var json) ? Parse(json).Rules : [];
 

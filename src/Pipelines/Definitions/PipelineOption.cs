@@ -56,7 +56,8 @@ public sealed partial class PipelineOption
         || _member.Name is nameof(PipelineRequest.MoveRules) or nameof(PipelineRequest.OverwriteTarget);
 
     /// <summary>Whether a stream refuses it.</summary>
-    public bool NeedsTarget => Declared.NeedsTarget || Declared.SinkProperty is not null;
+    public bool NeedsTarget =>
+        Declared.NeedsTarget || Declared is { SinkProperty: not null, Subject: not OptionSubject.Privacy };
 
     public bool IsInFile => Declared.InFile && !IsOfChange;
 

@@ -39,8 +39,7 @@ public abstract record PipelineOptions
     public IReadOnlyList<string> ExcludeColumns { get; init; } = [];
 
     [Option(4, "Give a column pseudonyms in the target: hmac, year, month, day, \"shift by COLUMN\", or \"mask\" with "
-        + "JSON paths.", Value = "TABLE.COLUMN:RULE", Kind = OptionKind.Texts, NeedsTarget = true,
-        Subject = OptionSubject.Privacy)]
+        + "JSON paths.", Value = "TABLE.COLUMN:RULE", Kind = OptionKind.Texts, Subject = OptionSubject.Privacy)]
     public IReadOnlyList<string> Pseudonym { get; init; } = [];
 
     [Option(4, "The key of hmac and shift, as ${file:PATH} or ${env:NAME} on the server. With compatibility 0.7, "
@@ -49,7 +48,7 @@ public abstract record PipelineOptions
     public string? PseudonymKey { get; init; }
 
     [Option(4, "Give the target only these columns and those with a pseudonym. New columns are excluded.",
-        Value = ColumnList, NeedsTarget = true, Subject = OptionSubject.Privacy)]
+        Value = ColumnList, Subject = OptionSubject.Privacy)]
     public IReadOnlyList<string> AllowColumns { get; init; } = [];
 
     [Option(4, "Refuse each change that removes the mask, pseudonym or exclusion of these columns.",

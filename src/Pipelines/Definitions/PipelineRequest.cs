@@ -34,11 +34,11 @@ public sealed record PipelineRequest(string? Source = null, string? Target = nul
     public IReadOnlyList<string> Unmask { get; init; } = [];
 
     [Option(32, "Take this column's rule out of --pseudonym.", Value = "TABLE.COLUMN", Kind = OptionKind.Texts,
-        Removes = nameof(Pseudonym), NeedsTarget = true, Subject = OptionSubject.Privacy)]
+        Removes = nameof(Pseudonym), Subject = OptionSubject.Privacy)]
     public IReadOnlyList<string> RemovePseudonym { get; init; } = [];
 
     [Option(32, "Take these names out of --allow-columns. An empty list allows all columns.",
-        Value = ColumnList, Removes = nameof(AllowColumns), NeedsTarget = true, Subject = OptionSubject.Privacy)]
+        Value = ColumnList, Removes = nameof(AllowColumns), Subject = OptionSubject.Privacy)]
     public IReadOnlyList<string> DisallowColumns { get; init; } = [];
 
     [Option(32, "Take these names out of --lock.", Value = ColumnList, Removes = nameof(Lock),

@@ -31,6 +31,12 @@ internal static class PseudonymOptions
         && PipelineDefinition.AreSame(one.AllowColumns, other.AllowColumns)
         && PipelineDefinition.AreSame(one.Lock, other.Lock);
 
+    /// <summary>Compares two values of <see cref="PipelineDefinition.HashedForms"/>.</summary>
+    public static bool AreSame(IReadOnlyDictionary<string, string>? one, IReadOnlyDictionary<string, string>? other) =>
+        one?.Count == other?.Count && (one is null || one.All(it => other?.GetValueOrDefault(it.Key) == it.Value));
+
+    public static bool AreIn(PipelineOptions options) => options is not { Pseudonym: [], AllowColumns: [] };
+
     /// <summary>Compares two values of <see cref="PipelineDefinition.DecidedColumns"/>.</summary>
     public static bool AreSame(
         IReadOnlyDictionary<string, string[]>? one, IReadOnlyDictionary<string, string[]>? other) =>

@@ -30,8 +30,7 @@ internal sealed record RuleNeeds(
     };
 
     public static readonly RuleNeeds Pseudonyms = new(
-        "Pseudonyms", ["--pseudonym"], it => it.Pseudonym.Count > 0,
-        [Described, ColumnIds, OwnRows, PlainCapture, Key])
+        "Pseudonyms", ["--pseudonym"], it => it.Pseudonym.Count > 0, [Described, Renames, PlainCapture, Key])
     {
         Instead = new("hide the columns with --mask or --exclude-columns", Masks),
     };
@@ -47,32 +46,29 @@ internal sealed record RuleNeeds(
 
     public static readonly RuleNeeds Modes = new(
         "Soft deletes and histories", ["--mode"], it => it.Rules.Values.Any(rule => rule.Mode is not null),
-        [Described, CommitTimes, Scans, NoOwnCascades, Keyed, PlainRows, Key, NoInheritance])
+        [Described, CommitTimes, Scans, Keyed, PlainRows, Key, NoInheritance])
     {
         Code = ImpossibleMode,
     };
 
     public static readonly RuleNeeds SharedTables = new(
-        "Shared tables", ["--source-name"], it => it.SourceName is not null, Modes.Needs)
+        "Shared tables", ["--source-name"], it => it.SourceName is not null,
+        [Described, Scans, Keyed, PlainRows, Key, NoInheritance])
     {
         Instead = new("give each source's tables names of their own with --rename", Names),
     };
 
-    /// <summary>Whole definitions would share types and functions, so one source's migration could change another's
-    /// rows.</summary>
-    private static readonly Need SharedIfRelational = new OfTarget(
-        "share tables, if it is relational", pair => !pair.Target.IsRelational || SharedTables.Fits(pair));
-
-    private static readonly Need PlainIfRelational = new OfSettings(
-        "a relational target to write by key, without transforms and errors.tolerance",
-        (pair, it) => !pair.Target.IsRelational || it == PairSettings.Usual);
+    /// <summary>What --source-name needs, where <see cref="TenancyOptions"/> demands that option.</summary>
+    private static readonly Need PlainWithinFamily = new OfSettings(
+        "a target of the source's family to write by key, without transforms and errors.tolerance",
+        (pair, it) => !pair.Source.CarriesCodeTo(pair.Target) || it == PairSettings.Usual);
 
     public static readonly RuleNeeds Prefix = SharedTables with
     {
         Name = "A prefix",
         Options = ["--table-prefix"],
         IsIn = it => it.TablePrefix is not null,
-        Needs = [Prefixes, SharedIfRelational, PlainIfRelational],
+        Needs = [Prefixes, PlainWithinFamily],
     };
 
     public static readonly RuleNeeds Schema = SharedTables with
@@ -80,7 +76,7 @@ internal sealed record RuleNeeds(
         Name = "One schema",
         Options = ["--target-schema"],
         IsIn = it => it.TargetSchema is not null,
-        Needs = [AnySchema, SharedIfRelational, PlainIfRelational],
+        Needs = [Described, AnySchema, PlainWithinFamily],
     };
 
     public static readonly RuleNeeds RowIds = new(
@@ -133,6 +129,8 @@ internal sealed record RuleNeeds(
             found.Add(rule.Code is null ? throw new ConnectorException([refusal]) : refusal);
         }
         TenancyOptions.Check(wanted, pair);
+        if (pair.IsStream)
+            TopicOptions.CheckRules(wanted);
         return found;
     }
 

@@ -15,6 +15,7 @@ namespace Millrace.Pipelines.Definitions;
 internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target)
 {
     public const string DropsEnabled = PipelineSettings.RelationalDropsProperty;
+    public const string CascadesEnabled = "cascades.enabled";
     public const string Skip = "migrations.skip";
     public const string LowerCaseNames = "pipeline.lower.case.names";
 
@@ -113,7 +114,7 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
             properties[PipelineSettings.ObjectsProperty] = "true";
         }
         if (AppliesCascades)
-            properties["cascades.enabled"] = "true";
+            properties[CascadesEnabled] = "true";
 
         // Such a source names unchanged values in a header, so no text needs to stand for one.
         if (Source.HasDefinitions)

@@ -21,11 +21,15 @@ internal static class TenancyOptions
                 "remove --row-ids, and copy the tables without a key in a pipeline of their own");
     }
 
-    /// <summary>For a pair that has what <see cref="RuleNeeds"/> lists for the options.</summary>
+    /// <summary>
+    /// For a pair that has what <see cref="RuleNeeds"/> lists for the options. Untranslated definitions would share
+    /// types, functions and views, so one source's migration could change another's rows.
+    /// </summary>
     public static void Check(PipelineOptions options, TargetProperties pair)
     {
-        if (pair.Target.IsRelational && Of(options) != Tenancy.None && options.SourceName is null)
-            throw new ConnectorException("--table-prefix and --target-schema need --source-name in this target",
+        if (pair.Source.CarriesCodeTo(pair.Target) && Of(options) != Tenancy.None && options.SourceName is null)
+            throw new ConnectorException(
+                "--table-prefix and --target-schema need --source-name in a target that gets the source's own SQL",
                 "add --source-name, with which the tables use no types or functions of their source");
     }
 }

@@ -29,6 +29,9 @@ internal static class TopicOptions
     private static readonly PipelineOption[] OfForm =
         [PipelineOption.Of(nameof(PipelineOptions.Events)), PipelineOption.Of(nameof(PipelineOptions.Partitions))];
 
+    /// <summary>The name of the first defaults with which a stream has <see cref="OwnTopics"/>.</summary>
+    public static string FirstWithOwn => Compatibility.Columns.First(it => it.WritesTopicsOnRequest).Name;
+
     /// <param name="sink">Null for a connector that does not exist.</param>
     public static bool IsStream(IReadOnlyDictionary<string, string>? sink) =>
         sink?.GetValueOrDefault(PipelineSettings.ToProperty) == StreamScheme.Address;
@@ -76,6 +79,15 @@ internal static class TopicOptions
         where (option.PropertyIn(options) ?? present) != present && $"{option.ValueIn(options)}" != present
         let creation = present.Length == 0 ? $"without {option.Name}" : $"with {option.Name} {present}"
         select $"were created {creation}, so they cannot get {option.Name} {option.ValueIn(options)}").FirstOrDefault();
+
+    /// <exception cref="ConnectorException">A stream has rules, but stands for its capture's topics.</exception>
+    public static void CheckRules(PipelineDefinition stream)
+    {
+        if (PseudonymOptions.AreIn(stream) && stream.Topics != Own)
+            throw new ConnectorException(
+                "--pseudonym and --allow-columns need a stream with topics of its own, and this one has its capture's",
+                $"create a stream with --compatibility {FirstWithOwn}, and with another --name if this one exists");
+    }
 
     /// <exception cref="ConnectorException">The request has an option that only a target can follow.</exception>
     public static void CheckStream(PipelineRequest request)

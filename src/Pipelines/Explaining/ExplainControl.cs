@@ -73,7 +73,11 @@ internal sealed class ExplainControl(IConnectors connectors, IReadOnlyList<SqlTa
         var writer = stored.Status.HasOwnTopics ? stored.Name : capture.Name;
         var topics = await connectors.TopicsConfigAsync(capture.Name, writer, cancellation);
         if (topics[JournalProperties.WritesTopics] && stored.Definition.Topics != TopicOptions.None)
-            await AddAsync("topics", topics, stored.Status.Tables, (_, migration) => OfTopics(migration, topics));
+        {
+            var rules = new TablePlans(stored.Status.HasOwnTopics ? stored.Sink : topics.Given, scheme);
+            await AddAsync(
+                "topics", topics, stored.Status.Tables, WithRules((_, it) => OfTopics(it, topics), rules));
+        }
         return new Explanation(isCheap, [.. costs.OrderBy(cost => cost.Line)], [.. NotesOf(stored)]);
 
         async Task AddAsync(string reader, ConnectorConfig config, IEnumerable<PipelineTable> known, Forecast forecast)

@@ -28,18 +28,17 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     /// <summary>Whether the log lacks the rows that foreign keys change.</summary>
     internal virtual bool HidesCascades => false;
 
-    /// <summary>Whether its log has every change with its commit's time in microseconds.</summary>
+    /// <summary>Whether its log has every change with a time, at least to the second.</summary>
     internal virtual bool HasCommitTimes => false;
 
-    /// <summary>Whether its columns have ids that outlast a rename, and its migrations need no statement.</summary>
-    internal virtual bool HasLastingColumnIds => false;
+    /// <summary>Whether its migrations tell a renamed column from a dropped and an added one.</summary>
+    internal virtual bool ShowsRenames => false;
 
     /// <summary>Whether a target's server may be another product than its own, which has other types.</summary>
     internal virtual bool MayDifferFrom(TargetScheme target) => target.Name != Name;
 
-    /// <summary>Changes the definitions in a capture's state, for a source with lasting column ids.</summary>
-    internal virtual string WithDefinitions(string state, Func<TableDefinition, TableDefinition> change) =>
-        throw new NotSupportedException($"{Name}:// has no lasting column ids");
+    /// <summary>Takes constants out of the definitions in a capture's state, if that has any.</summary>
+    internal virtual string WithDefinitions(string state, Func<TableDefinition, TableDefinition> change) => state;
 
     /// <summary>Whether the server can be started without its log, which then shows no gap.</summary>
     internal virtual bool MayRunWithoutLog => false;

@@ -8,7 +8,7 @@ using Millrace.Schemas.Tables;
 namespace Millrace.Pipelines.Rules;
 
 /// <summary>A column that a rule gives a table in the target. It is never null.</summary>
-/// <param name="Type">In the source's SQL.</param>
+/// <param name="Type">In standard SQL.</param>
 internal sealed record AddedColumn(string Name, Schema Schema, string Type)
 {
     /// <summary>Whether it follows the source's columns in the key.</summary>
@@ -59,6 +59,9 @@ internal sealed class ExtendedTable
 
     /// <inheritdoc cref="DerivedRows.Skipped"/>
     public ChangeEntry Skipped => _rows.Skipped;
+
+    /// <summary>Whether a column of <see cref="Extend"/> is a rule's, whose type is in standard SQL.</summary>
+    public static bool IsAdded(ColumnDefinition column) => column.Id >= FirstAddedId;
 
     /// <param name="table">It must have no part that makes the shorter key unique.</param>
     public TableDefinition Extend(TableDefinition table) => table with

@@ -30,6 +30,11 @@ internal sealed class TableRules(SourceScheme? source, IReadOnlyDictionary<strin
 
     public bool HasModes => SharesTables || All.Values.Any(rule => rule.Mode is not null);
 
+    /// <summary>Whether the target must repeat the unlogged cascades, which it does by its own foreign keys.</summary>
+    public bool RepeatsCascades { get; } = sink.GetValueOrDefault(TargetProperties.CascadesEnabled) == "true"
+        && sink.TryGetValue(PipelineDefinition.Property, out var json)
+        && PipelineDefinition.Parse(json).IgnoreCascades != true;
+
     private bool HidesCascades => source?.HidesCascades == true;
 
     /// <summary>Null for a mirror that the pipeline has to itself.</summary>

@@ -110,7 +110,7 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
     {
         var table = topics.Routed(described.Table.Names);
         var hasAllRecords = ranges.Count > 0 && ranges.Values.All(range => range.Next == 0) && !live.HasUnreadable;
-        if (!hasAllRecords || !TopicRefill.MayReplace(order, table.FullName)
+        if (!hasAllRecords || described.HasPseudonyms || !TopicRefill.MayReplace(order, table.FullName)
             || topics.Format is not PlainFormat format || described.Row is not { } schema
             || topics.Routes.Find(table.FullName) is not { IsOutdated: false, Origins: [_, ..] origins })
             return false;

@@ -18,7 +18,7 @@ internal sealed class PlannedRows(VerificationPass pass)
     private readonly PlanRunner _runner = new();
     private readonly Dictionary<string, TablePlan> _plans = [];
 
-    public TableRecords Records { get; } = new(pass.Sink, pass.Config);
+    public TableRecords Records => field ??= new(pass.Sink, pass.Config);
 
     /// <summary>Returns a reader of the target's current rows, which disposes of the given one.</summary>
     /// <param name="tables">At least those that have a mode, casts, row ids or cascades.</param>

@@ -4,6 +4,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Io;
 using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Topics;
 
@@ -61,8 +62,10 @@ internal sealed class StreamComparison(VerificationPass pass, ConnectorConfig wr
         await using var view = await pass.Source.CopySourceOf(pass.Capture, _ => { })
             .OpenViewAsync(1, pass.Position?.Source, cancellation);
         List<ViewTable> chosen = [.. view.Tables.Where(table => tables.Contains(table.Names.FullName))];
-        foreach (var described in await view.DescribeAsync(chosen, cancellation))
+        var planned = new PlannedRows(pass);
+        foreach (var source in await view.DescribeAsync(chosen, cancellation))
         {
+            var described = pass.Plan.Pseudonyms.Apply(source);
             var name = described.Table.Names.FullName;
             if (described.Creation?.Table.IsUnlogged == true)
             {
@@ -79,7 +82,7 @@ internal sealed class StreamComparison(VerificationPass pass, ConnectorConfig wr
             await foreach (var batch in view.ReadAsync(described.Table, null, cancellation))
             {
                 foreach (var row in batch)
-                    rows.AddOfTable(row.Record);
+                    rows.AddOfTable(planned.Shown(row));
             }
         }
         return compared;

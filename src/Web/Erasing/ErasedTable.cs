@@ -84,7 +84,9 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
 
         async Task<RowSearch> ScanAsync(TopicErasure scanned, RowSearch? first)
         {
-            var next = new RowSearch(Links, isTable: names is not null, scanned.IsCompacted, first);
+            // The topic may have events from before its pseudonyms, and a found key may be a pseudonym already.
+            var links = Links.ConvertAll(it => it with { Ids = [.. it.Ids, .. scanned.LinkOf(it)?.Ids ?? []] });
+            var next = new RowSearch(links, isTable: names is not null, scanned.IsCompacted, first);
             await foreach (var (_, stored) in scanned.ScanAsync())
             {
                 var record = await client.Cluster.Schemas.OpenAsync(scanned.Name, stored, cancellation);
@@ -97,7 +99,9 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
     private void AddTo(ErasurePlan plan, TopicErasure topic, RowSearch search)
     {
         var ranges = search.Ranges;
-        if (Given.Count(id => !search.Found.Contains(id)) is > 0 and var missing)
+        if (Links.Exists(link => topic.LinkOf(link) is null))
+            plan.Leave("rows", topic.Name, "a key's column is shifted, cut, excluded or hashed as bytes there");
+        if (Given.Count(id => !IsFound(id)) is > 0 and var missing)
         {
             plan.Leave("key", topic.Name, $"{missing} of the keys are in no readable record; check their spelling",
                 ErasedPlace.NotFound);
@@ -125,5 +129,8 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
                 + $"to them{(topic.HasCopies ? ", and their other replicas," : "")} wait for their own compaction",
                 ErasedPlace.Due);
         }
+
+        bool IsFound(string id) =>
+            search.Found.Contains(id) || topic.LinkOf(new RowLink(key, [id]))?.Ids.Overlaps(search.Found) == true;
     }
 }

@@ -2,6 +2,7 @@ using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Rules.Plans;
 using Millrace.Schemas.Tables;
 using Millrace.Web.Tracing;
 
@@ -81,12 +82,17 @@ internal sealed class RelatedTables(
         if (_found.TryGetValue(name, out var known))
             return known;
         var topics = new List<TopicErasure>();
-        foreach (var topicName in TopicsOf(table).Select(it => it.Topic))
+        foreach (var (topicName, stream) in TopicsOf(table).Select(it => (it.Topic, it.Stream)))
         {
             // In a topic of several tables, equal keys belong to different rows.
             var isOwn = captured.Where(it => it.Topic == topicName).DistinctBy(it => it.Name).Count() <= 1;
-            if (isOwn && await TopicErasure.OpenAsync(context.Client, topicName, cancellation) is { } topic)
-                topics.Add(topic);
+            if (!isOwn || await TopicErasure.OpenAsync(context.Client, topicName, cancellation) is not { } topic)
+                continue;
+            topics.Add(topic);
+            if (stream is null)
+                continue;
+            var rules = new TablePlans((await context.Connectors.ConfigAsync(stream, cancellation)).Given);
+            topic.LinkOf = link => new TargetKeys(rules, source: null).LinkOf(name, link);
         }
         if (topics.Count == 0)
         {

@@ -19,6 +19,10 @@ internal sealed class TopicErasure(KafkaClient client, string name, Cancellation
 
     public string Name => name;
 
+    /// <summary>Gives a link the values that it has in this topic; null if a rule keeps them from naming rows.
+    /// </summary>
+    public Func<RowLink, RowLink?> LinkOf { get; set; } = link => link;
+
     public bool IsCompacted { get; private set; }
 
     /// <summary>Whether min.compaction.lag.ms promises readers all recent records.</summary>

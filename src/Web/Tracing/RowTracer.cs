@@ -2,6 +2,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines;
+using Millrace.Pipelines.Rules.Pseudonyms;
 
 namespace Millrace.Web.Tracing;
 
@@ -45,7 +46,8 @@ internal sealed class RowTracer(TraceContext context, CancellationToken cancella
         var changes = Timeline.Merge([.. journaled], topic.Changes);
         var goals = new TopicGoals(context.Client);
         var wasWritten = writer is { Obstacle.IsDone: true } && writer.ProgressTo(journal?.Goal).IsDone;
-        if (wasWritten && (topic.HasRow || topic.Range.IsWhole))
+        var mayHaveOtherKey = table.Stream is { } stream && !PseudonymRules.Of(context.PropertiesOf(stream)).IsEmpty;
+        if (wasWritten && (topic.HasRow || (topic.Range.IsWhole && !mayHaveOtherKey)))
             goals.SetRecords(table.Topic, topic.HasRow ? topic.Goal : []);
         scope = scope with { Change = journal?.Last, Operation = changes[^1].Operation };
         var isTopicRight = wasWritten && writer?.Findings.Any(it => it.IsWrong) == false;

@@ -108,6 +108,104 @@ public sealed class PseudonymTests(PipelineServers servers) : IClassFixture<Pipe
     }
 
     [Fact]
+    public async Task EqualValuesGetOnePseudonym()
+    {
+        const string Rows = """
+            INSERT INTO forms VALUES
+              ('Planted Ä', 'a  ', '10.0.0.1', 2.500, '{a,"b c",NULL,"null","","\"\\"}', '\xff00', '2026-03-01'),
+              ('planted', '', '::1/64', 'NaN', '[0:1]={a,b}', '', '2026-03-01'),
+              ('PLANTED 3', ' a', '::1', 100, '{}', NULL, NULL), ('4', NULL, NULL, -0.00, '{{a},{b}}', NULL, NULL)
+            """;
+        await using var server = await StartAsync();
+        await using var pipeline = await PipelineAsync(server, $"""
+            CREATE EXTENSION citext; CREATE TABLE forms (mrn citext PRIMARY KEY, code char(5), ip inet, fee numeric,
+              tags text[], photo bytea, at timestamptz); {Rows}
+            """);
+        string[] columns = ["mrn", "code", "ip", "fee", "tags", "photo"], texts = [.. columns];
+        (texts[0], texts[3]) = ("lower(mrn::text)", "trim_scale(fee)");
+        var expected = $"{string.Join(", ", texts.Select(it => Hmac(it)))}, {Shifted.Replace("mrn", texts[0])}";
+        await pipeline.ReplicateAsync([.. columns.SelectMany(it => new[] { "--pseudonym", $"*.{it}:hmac" }),
+            "--pseudonym", "forms.at:shift by mrn", "--pseudonym-key", Reference]);
+        await RequireAsync("forms", expected);
+
+        await pipeline.Source.RunAsync("DELETE FROM forms", Rows, "UPDATE forms SET mrn = upper(mrn::text)");
+        await RequireAsync("forms", expected);
+
+        await pipeline.Source.RunAsync("CREATE TABLE later (mrn citext PRIMARY KEY); INSERT INTO later VALUES ('A')");
+        Assert.Contains("--pseudonym '*.mrn:hmac'", await pipeline.UntilFailedAsync("which no command has seen"));
+        await pipeline.CommandAsync(0, "alter", "--pseudonym", "*.mrn:hmac");
+        await RequireAsync("later", Hmac(texts[0]));
+
+        async Task RequireAsync(string table, string values)
+        {
+            await pipeline.CommandAsync(0, "verify");
+            Assert.Equal(await pipeline.Source.LinesAsync($"SELECT ROW({values})::text FROM {table} ORDER BY 1"),
+                await pipeline.Target.LinesAsync($"SELECT t::text FROM {table} t ORDER BY 1"));
+        }
+    }
+
+    /// <summary>After the backlog the table has a column of each former name, so only the statements show the rename.
+    /// </summary>
+    [Theory]
+    [InlineData("mysql")]
+    [InlineData("mariadb")]
+    public async Task ARenameInMySqlLetsNoValueThrough(string product)
+    {
+        await using var mysql = await PrivateMySql.LeaseAsync(product);
+        await using var server = await StartAsync();
+        var source = await TestDatabase.CreateAsync(mysql, _name);
+        var target = await TestDatabase.CreateAsync(mysql, $"{_name}_copy");
+        await source.RunAsync(
+            "CREATE TABLE people (id int AUTO_INCREMENT PRIMARY KEY, name varchar(20) DEFAULT 'planted', ward int)",
+            "INSERT INTO people (ward) VALUES (1)");
+        await using var pipeline = new TestPipeline(server, _name, source, target);
+        await pipeline.ReplicateAsync("--pseudonym", "*.name:hmac", "--pseudonym", "people.id:hmac",
+            "--pseudonym-key", Reference, "--allow-drops");
+
+        await pipeline.CommandAsync(0, "pause");
+        await source.RunAsync("ALTER TABLE people MODIFY name varchar(30) DEFAULT 'planted 2' AFTER ward",
+            "ALTER TABLE people CHANGE name who varchar(30) FIRST", "RENAME TABLE people TO away",
+            "ALTER TABLE away ADD name text", "INSERT INTO away (who, name) VALUES ('planted 3', 'planted 4')",
+            "RENAME TABLE away TO people");
+        await pipeline.CommandAsync(0, "resume");
+
+        Assert.DoesNotContain("planted", await pipeline.UntilFailedAsync($"has become {_name}.people.who"));
+        Assert.DoesNotContain("planted", await target.ContentsAsync(withDdl: true));
+        await pipeline.CommandAsync(0, "alter", "--pseudonym", "people.who:hmac");
+        await pipeline.CommandAsync(0, "verify");
+        Assert.Equal(["64", "64"], await target.LinesAsync("SELECT length(who) FROM people"));
+        Assert.DoesNotContain("planted", await target.ContentsAsync(withDdl: true));
+    }
+
+    [Fact]
+    public async Task AStreamHasPseudonymsByWhichAnErasureFindsItsEvents()
+    {
+        await using var server = await StartAsync(
+            "--set", "log.cleaner.backoff.ms=200", "--set", "log.segment.delete.delay.ms=1000");
+        await using var pipeline = await PipelineAsync(server, People);
+        string[] stream = ["stream", pipeline.SourceUrl, "--name", _name, "--pseudonym", "people.mrn:hmac",
+            "--pseudonym-key", Reference];
+        var topic = $"{_name}.public.people";
+        Assert.Contains("--compatibility 0.7", await server.RunAsync(2, [.. stream, "--compatibility", "0.6"]));
+        await server.RunAsync(0, stream);
+        await pipeline.CommandAsync(0, "verify");
+        Assert.Contains(Assert.Single(await pipeline.Source.LinesAsync($"SELECT {Hmac("mrn")} FROM people")), Events());
+
+        await pipeline.CommandAsync(0, "alter", "--pseudonym", "people.ward:hmac");
+        await pipeline.UntilStatusAsync($"topic delete {topic}");
+        await pipeline.CommandAsync(0, "alter", "--accept", "values_in_target:public.people");
+        await pipeline.Source.RunAsync("DELETE FROM people");
+        await pipeline.CommandAsync(0, "verify");
+        Assert.DoesNotContain("planted 1", Events());
+        Assert.Contains("planted Ann", Events());
+
+        await server.RunAsync(0, "erase", "people", "planted 1", "--execute");
+        Assert.DoesNotContain("planted", Events());
+
+        string Events() => string.Join('\n', TopicReader.Read(server.Bootstrap, [topic]).Select(it => it.AllText));
+    }
+
+    [Fact]
     public async Task AFilledRedisLosesItsEarlierValues()
     {
         await using var redis = await StoreTarget.StartAsync(new RedisTarget());

@@ -9,8 +9,8 @@ public sealed class RefusedRuleTests(PipelineServers servers) : IClassFixture<Pi
     private readonly string _name = "r" + Guid.NewGuid().ToString("N")[..8];
 
     [Theory]
-    [InlineData("mysql", "--pseudonym people.card:year", "lasting column ids", "--mask people.card", "people", "***")]
-    [InlineData("mysql", "--table-prefix east_", "share tables", "--rename people=east", "east", "4711")]
+    [InlineData("mysql", "--mode people=history", "cannot repeat that with a table with a mode",
+        "--exclude visits --mode people=history", "people", "4711")]
     [InlineData("postgresql", "--table-prefix east_", "need --source-name", "--source-name east --table-prefix east_",
         "east_people", "4711")]
     public async Task AFixIsAccepted(string product, string options, string lack, string fix, string table, string card)
@@ -21,7 +21,8 @@ public sealed class RefusedRuleTests(PipelineServers servers) : IClassFixture<Pi
             : await TestDatabase.CreateAsync(mysql, _name);
         var target = await TestDatabase.CreateAsync(postgres, $"{_name}_copy");
         await source.RunAsync(
-            "CREATE TABLE people (id int PRIMARY KEY, card varchar(20))", "INSERT INTO people VALUES (1, '4711')");
+            "CREATE TABLE people (id int PRIMARY KEY, card varchar(20))", "INSERT INTO people VALUES (1, '4711')",
+            "CREATE TABLE visits (id int PRIMARY KEY, FOREIGN KEY (id) REFERENCES people (id) ON DELETE CASCADE)");
         await using var pipeline = new TestPipeline(server, _name, source, target);
 
         var refusal = await server.RunAsync(2, ["replicate", source.Url, target.Url, .. options.Split(' ')]);

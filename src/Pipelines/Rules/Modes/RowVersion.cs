@@ -6,15 +6,32 @@ namespace Millrace.Pipelines.Rules.Modes;
 /// <summary>Identifies a change of the journal. A row stores that of its last change.</summary>
 internal readonly record struct ChangeId(long CommitMicros, long Offset)
 {
+    /// <summary>Names the transaction where the time cannot, as in a log of whole seconds; otherwise null.</summary>
+    public string? Transaction { get; init; }
+
     /// <summary>A row that no change has written has the default.</summary>
-    public static ChangeId Parse(string? text) => text?.Split('-') is [var commit, var offset]
+    public static ChangeId Parse(string? text) => text?.Split('-', 3) is [var commit, var offset, .. var rest]
         ? new(long.Parse(commit, CultureInfo.InvariantCulture), long.Parse(offset, CultureInfo.InvariantCulture))
+        {
+            Transaction = rest.FirstOrDefault(),
+        }
         : default;
+
+    public bool SharesTransactionWith(ChangeId other) =>
+        Transaction == other.Transaction && (Transaction is not null || CommitMicros == other.CommitMicros);
+
+    /// <summary>
+    /// The id to store after a row's earlier change, which it must cover. The time at which a statement has begun can
+    /// precede that of an earlier commit.
+    /// </summary>
+    public ChangeId After(ChangeId earlier) =>
+        Transaction is null ? this : this with { CommitMicros = Math.Max(CommitMicros, earlier.CommitMicros) };
 
     /// <summary>Neither part decides alone: a new journal starts its offsets again, and a clock can go back.</summary>
     public bool Covers(ChangeId other) => CommitMicros >= other.CommitMicros && Offset >= other.Offset;
 
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{CommitMicros}-{Offset}");
+    public override string ToString() => string.Create(
+        CultureInfo.InvariantCulture, $"{CommitMicros}-{Offset}{(Transaction is null ? "" : "-")}{Transaction}");
 }
 
 /// <summary>A row from some time on. A deletion is a version too, which has the row's last values.</summary>
@@ -42,14 +59,14 @@ internal sealed record RowVersion(Value[] Values, long FromMicros)
         var isLogged = Change != default;
         if ((isLogged && latest.Change.Covers(Change)) || (IsDeleted && latest.IsDeleted))
             return null;
-        var isSameTransaction = isLogged && latest.Change.CommitMicros == Change.CommitMicros;
+        var isSameTransaction = isLogged && latest.Change.SharesTransactionWith(Change);
         var start = isSameTransaction ? latest.FromMicros : Math.Max(FromMicros, latest.FromMicros + 1);
         return this with
         {
             Values = IsDeleted ? latest.Values : Values,
             FromMicros = start,
             IsUncertain = IsUncertain || start != FromMicros,
-            Change = isLogged ? Change : latest.Change,
+            Change = isLogged ? Change.After(latest.Change) : latest.Change,
         };
     }
 }

@@ -33,7 +33,10 @@ internal sealed class VersionReader(ModeLayout layout)
         {
             IsDeleted = change.Operation is ChangeOperation.Delete or ChangeOperation.Truncate,
             IsUncertain = change.Operation == ChangeOperation.Read || change.HasCoarseTime,
-            Change = new ChangeId(change.CommitMicros, change.Offset),
+            Change = new ChangeId(change.CommitMicros, change.Offset)
+            {
+                Transaction = change.HasCoarseTime ? change.TransactionId() ?? $"at {change.Offset}" : null,
+            },
         });
     }
 

@@ -3,6 +3,7 @@ using Millrace.Connect;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Rules.Cascades;
 using Millrace.Pipelines.Rules.Casts;
 using Millrace.Pipelines.Rules.Filters;
 using Millrace.Pipelines.Rules.Pseudonyms;
@@ -24,6 +25,8 @@ internal sealed class PlannedChanges(TablePlans plan, ITarget target, TargetCont
 
     /// <summary>The tables of which the target has got an update that it refuses if it lacks the row.</summary>
     private readonly ConcurrentDictionary<string, bool> _partlyWritten = [];
+
+    public string Pipeline => context.Config.Name;
 
     public PseudonymGuard HiddenColumns { get; } = new(plan.Pseudonyms, context.Config.Name);
 
@@ -86,7 +89,10 @@ internal sealed class PlannedChanges(TablePlans plan, ITarget target, TargetCont
             return Apply(_runner, PlanOf(table, former: table.FullName), table, change);
 
         RequireHidden(migration);
-        var pseudonyms = PlanOf(table, former: (migration.Before ?? migration.Table).FullName).Pseudonyms;
+        var former = (migration.Before ?? migration.Table).FullName;
+        if (MissedCascades.MayBeginWith(migration, plan.Tables))
+            throw TableRefusedException.CopyOf(former, CopyReasons.ConcernsCascades);
+        var pseudonyms = PlanOf(table, former).Pseudonyms;
         return _runner.Rewrite(change, typed => Follow(pseudonyms?.Apply(typed) ?? typed));
     }
 

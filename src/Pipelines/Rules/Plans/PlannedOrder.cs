@@ -1,4 +1,5 @@
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Rules.Cascades;
 using Millrace.Pipelines.Rules.Casts;
 using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Targets;
@@ -25,6 +26,7 @@ internal sealed class PlannedOrder
         order = order with { Missed = [.. order.Missed.Select(plan.Shown)] };
         var shown = order with { Tables = [.. order.Tables.Select(table => plan.Pseudonyms.Apply(table))] };
         order = order with { Filters = await changes.Names.CheckAsync(shown, cancellation) };
+        MissedCascades.RequireNone(shown, plan.Tables, changes.Pipeline);
         casts?.Begin(shown);
         changes.ForgetPlans();
 

@@ -165,7 +165,12 @@ internal sealed class RuleStage : ITarget
             return await _target.RecastAsync(tables, cancellation);
         var outdated = (await _source.DescribeAsync(cancellation))
             .Where(table => _casts.IsOutdated(_plan.Pseudonyms.Apply(table)));
-        return [.. outdated.Select(it => it.Table.Names.FullName).Intersect(tables.Select(it => it.FullName))];
+        var others = tables.Where(it => _plan.Casts?.AppliesTo?.Invoke(it.FullName) == false).ToList();
+        return
+        [
+            .. outdated.Select(it => it.Table.Names.FullName).Intersect(tables.Select(it => it.FullName)),
+            .. others.Count == 0 ? [] : await _target.RecastAsync(others, cancellation),
+        ];
     }
 
     public Task<IRowScanner?> OpenScannerAsync(CancellationToken cancellation) =>

@@ -30,8 +30,12 @@ internal sealed class TablePlans(
 
     public PipelineOptions Options => Pseudonyms.Options;
 
-    /// <summary>Null unless the target derives its types from the changes. Any other one casts by itself.</summary>
-    public CastRules? Casts => field ??= DerivesColumns ? new(Options.Cast) : null;
+    /// <summary>
+    /// The casts that precede the target; null for none. A target that takes definitions casts by itself, except in
+    /// tables with versions, whose values must be read back as they were given.
+    /// </summary>
+    public CastRules? Casts => field ??= DerivesColumns ? new(Options.Cast)
+        : CastsVersions ? new(Options.Cast) { AppliesTo = table => Tables.ModeOf(table) is not null } : null;
 
     /// <summary>Whether the target can have row ids and cascades.</summary>
     public bool FindsRows => DerivesColumns && target?.FindsRows == true;
@@ -49,8 +53,10 @@ internal sealed class TablePlans(
     public bool IsEmpty => Tables.All.IsEmpty && Pseudonyms.IsEmpty && ModeOf is null && Casts is null;
 
     /// <summary>Whether a table's plan can have casts, row ids or cascades.</summary>
-    public bool ReshapesRows =>
-        DerivesColumns && Options is { Cast.Count: > 0 } or { RowIds: true } or { FollowCascades: true };
+    public bool ReshapesRows => CastsVersions
+        || (DerivesColumns && Options is { Cast.Count: > 0 } or { RowIds: true } or { FollowCascades: true });
+
+    private bool CastsVersions => target is not null && Tables.HasModes && Options.Cast.Count > 0;
 
     private bool DerivesColumns => source?.HasDefinitions == true && target?.DerivesColumns == true;
 

@@ -12,6 +12,8 @@ namespace Millrace.Pipelines.Rules.Pseudonyms;
 internal sealed class PseudonymChange(
     PseudonymRules rules, ICopySource source, TableRules tableRules, TargetContext context)
 {
+    private OwnTopics? Stream => OwnTopics.Of(context.Config.Name, context.Config.Given, context.Capture.Given);
+
     /// <summary>Returns a state with the rules, in which each table whose rules have changed needs a copy.</summary>
     /// <exception cref="ConnectorException">The same reference now leads to another key.</exception>
     public async Task<TargetState> OrderAsync(TargetState state, CancellationToken cancellation)
@@ -51,7 +53,9 @@ internal sealed class PseudonymChange(
             if (changed.Count > 0 || !names.Contains(table))
                 copied.Add(table);
             var hidesMore = changed.Exists(it => rules.Hides(table, it.Name) && !before.Withholds(table, it.Name));
-            if (progress.IsOwned && hidesMore && KeepsRows(table))
+            if (hidesMore && Stream is { } own && progress.Names is { Topic: var topic })
+                ReportTopic(table, own.Rename(topic));
+            else if (progress.IsOwned && hidesMore && KeepsRows(table))
                 Report(table);
         }
         return copied.Count == 0 ? state : state.Order(copied, CopyReasons.PseudonymsChanged);
@@ -77,6 +81,13 @@ internal sealed class PseudonymChange(
 
     private void Report(string table) => context.Found(Finding.Wrong(WrittenPseudonyms.EarlierValues, table,
         $"the target keeps rows of {table} that no copy replaces, with their values from before the present rules",
-        "delete those rows in the target, and run "
-        + Remedy.Alter(context.Config.Name, "--accept", $"{WrittenPseudonyms.EarlierValues}:{table}")));
+        "delete those rows in the target, and run " + Accept(table)));
+
+    private void ReportTopic(string table, string topic) => context.Found(Finding.Wrong(
+        WrittenPseudonyms.EarlierValues, table, $"the topic of {table} keeps its events from before the present rules",
+        $"once the table is copied, run 'millrace topic delete {topic}', which is then written again. Then run "
+        + Accept(table)));
+
+    private Remedy Accept(string table) =>
+        Remedy.Alter(context.Config.Name, "--accept", $"{WrittenPseudonyms.EarlierValues}:{table}");
 }

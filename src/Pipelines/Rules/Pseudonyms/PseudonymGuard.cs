@@ -5,8 +5,8 @@ using Millrace.Schemas.Tables;
 namespace Millrace.Pipelines.Rules.Pseudonyms;
 
 /// <summary>
-/// Rules go by names, so this remembers the hidden columns by their ids, and refuses a table in which one of them has
-/// lost its rule. Owned by one task.
+/// Rules go by names, so this refuses a table in which a hidden column has lost its rule. It remembers the columns by
+/// their ids if their table has one, and otherwise follows the migrations. Owned by one task.
 /// </summary>
 internal sealed class PseudonymGuard(PseudonymRules rules, string pipeline)
 {
@@ -19,52 +19,77 @@ internal sealed class PseudonymGuard(PseudonymRules rules, string pipeline)
         if (migration.After is not { } table)
             return null;
         var escapes = migration.Before is { } before ? rules.EscapesOf(before, table) : CopiesIn(table);
-        return Check(table, escapes.Concat(rules.ObstaclesOf(table)));
+        return Check(table, OriginOf([migration]), escapes.Concat(rules.ObstaclesOf(table)));
     }
 
     /// <exception cref="TableRefusedException">A table of the copy needs the user.</exception>
     public void Require(CopyOrder order)
     {
         var isFirst = Known.Count == 0 || order.ContinuesFirstCopy;
-        var missed = order.Missed.ToLookup(migration => migration.Table.Id);
         foreach (var described in order.Tables)
         {
             var names = described.Table.Names;
             var table = described.Creation?.Table ?? new TableDefinition(names.Schema, names.Name, [], []);
-            var versions = missed[table.Id].SelectMany(it => new[] { it.Before, it.After }).OfType<TableDefinition>();
+            var missed = MissedMigrations.Of(table, order.Missed);
+            var origin = OriginOf(missed);
+            var versions = missed.SelectMany(it => new[] { it.Before, it.After }).OfType<TableDefinition>();
             var problems = rules.ObstaclesOf(described).Concat(versions.SelectMany(it => rules.EscapesOf(it, table)));
-            if (missed[table.Id].Any(it => it.Before is null) || (!isFirst && IsNew(names.FullName)))
+            if (missed.Exists(it => it.Before is null) || (!isFirst && IsNew(names.FullName)))
                 problems = problems.Concat(CopiesIn(table));
 
             // Such a table also gets the changes before the view, under the names of their time.
             if (order.Of(names.FullName).KeepsExtraRows || order.Of(names.FullName).MayHaveUsersRows)
-                problems = problems.Concat(versions.SelectMany(EscapesIn));
-            if (Check(table, problems) is { } refusal)
+                problems = problems.Concat(versions.SelectMany(it => EscapesIn(it, origin)));
+            if ((Check(table, origin, problems) ?? OtherFormIn(table)) is { } refusal)
                 throw refusal;
         }
 
         bool IsNew(string table) => order.Incomplete.Contains(table) && order.Foreign.Contains(table);
     }
 
+    /// <summary>The first of some migrations' definitions, for a table without an id; otherwise null.</summary>
+    private static TableDefinition? OriginOf(List<Migration> migrations) =>
+        migrations is [{ Table.Id: null } first, ..] ? first.Before ?? first.After : null;
+
+    private static bool AreSame(TableDefinition one, TableDefinition other) =>
+        one.Id == other.Id && (one.Id is not null || one.FullName == other.FullName);
+
     private IEnumerable<string> CopiesIn(TableDefinition table) => Known.SelectMany(it => rules.CopiesOf(it, table));
 
-    private IEnumerable<string> EscapesIn(TableDefinition table) =>
-        Known.Where(it => it.Id is not null && it.Id == table.Id).SelectMany(it => rules.EscapesOf(it, table));
+    /// <summary>The earlier definition that has a table's ids of columns; null if none is known.</summary>
+    private TableDefinition? FormerOf(TableDefinition table, TableDefinition? origin) =>
+        table.Id is null ? origin : Known.Find(it => it.Id == table.Id);
 
-    private TableRefusedException? Check(TableDefinition table, IEnumerable<string> problems)
+    private IEnumerable<string> EscapesIn(TableDefinition table, TableDefinition? origin) =>
+        FormerOf(table, origin) is { } former ? rules.EscapesOf(former, table) : [];
+
+    private TableRefusedException? OtherFormIn(TableDefinition table)
     {
-        var earlier = Known.Find(it => it.Id == table.Id) ?? Known.FindLast(it => it.FullName == table.FullName);
-        var same = earlier?.Id == table.Id ? earlier : null;
-        if (NewColumns.StopsOf(rules, same, table, pipeline).FirstOrDefault() is { } stop)
+        if (TextForms.OutdatedIn(rules, table).FirstOrDefault() is not (var column, { } rule))
+            return null;
+        return new TableRefusedException(table.FullName,
+            $"{table.FullName}.{column.Name} is {column.Type}, which no command has seen. Its type decides which "
+            + "values get one pseudonym")
+        {
+            Remedy = "run " + Remedy.Alter(pipeline, "--pseudonym", $"{rule.Column}:{rule.Action}"),
+        };
+    }
+
+    /// <param name="origin">See <see cref="OriginOf"/>.</param>
+    private TableRefusedException? Check(TableDefinition table, TableDefinition? origin, IEnumerable<string> problems)
+    {
+        var earlier = Known.Find(it => AreSame(it, origin ?? table))
+            ?? Known.FindLast(it => it.FullName == table.FullName);
+        if (NewColumns.StopsOf(rules, FormerOf(table, origin), table, pipeline).FirstOrDefault() is { } stop)
             return new TableRefusedException(table.FullName, stop.Problem) { Remedy = stop.Remedy };
         var heirs = earlier is null ? [] : rules.HeirsOf(earlier, table);
-        if (EscapesIn(table).Concat(heirs).Concat(problems).FirstOrDefault() is { } problem)
+        if (EscapesIn(table, origin).Concat(heirs).Concat(problems).FirstOrDefault() is { } problem)
             return new TableRefusedException(table.FullName, problem)
             {
                 Remedy = $"{PseudonymLimits.Fix}. For the last, run "
                     + Remedy.Alter(pipeline, "--exclude", CommandOption.PatternOf(table.FullName)),
             };
-        Known.RemoveAll(it => it.Id == table.Id);
+        Known.RemoveAll(it => AreSame(it, table) || AreSame(it, origin ?? table));
 
         // Some migrations do not say what a generated column is computed from.
         var columns = table.Columns.Select(it => new ColumnDefinition(it.Id, it.Name, "")

@@ -10,6 +10,8 @@ internal static class PseudonymLimits
     public const string Fix = "give the column a fitting --pseudonym, change --allow-columns, or leave it out with "
         + "--exclude-columns or its table with --exclude";
 
+    private const string Hashable = "text, an exact number, a uuid, an address, bytes, or an array of texts";
+
     public static IEnumerable<string> ObstaclesOf(this PseudonymRules rules, DescribedTable described)
     {
         if (described is not { Row: { } row, Creation.Table: var table })
@@ -84,12 +86,12 @@ internal static class PseudonymLimits
         var hasPerson = table.Find(rule.Argument) is { IsMasked: false, Generated: null } person && HasOneText(person);
         return rule.Method switch
         {
-            PseudonymRule.Hmac => HasOneText(column) ? null : $"is {type}, but hmac needs text, an integer or a uuid",
+            PseudonymRule.Hmac => HasOneText(column) ? null : $"is {type}, but hmac needs {Hashable}",
             not PseudonymRule.Shift when isKey => $"is in the key, where {rule.Method} would merge rows",
-            PseudonymRule.Mask => type is "json" or "jsonb" ? null : $"is {type}, but paths need json or jsonb",
+            PseudonymRule.Mask => IsJson(type) ? null : $"is {type}, but paths need json or jsonb",
             _ when !IsDate(column) => $"is {type}, but '{rule.Action}' needs a date or a timestamp",
             PseudonymRule.Shift when !hasPerson =>
-                $"cannot be shifted, because its table has no unmasked text, integer or uuid named {rule.Argument}",
+                $"cannot be shifted, because its table has no unmasked column named {rule.Argument} that hmac takes",
             PseudonymRule.Shift when isKey && !table.Key.Contains(rule.Argument) =>
                 $"is in the key without {rule.Argument}, so a shift could merge rows",
             _ => null,
@@ -101,10 +103,10 @@ internal static class PseudonymLimits
             .Any(sql => SqlNames.Mentions(sql, column.Name));
 
     private static bool IsDate(ColumnDefinition column) => (column.BaseType ?? column.Type) is var type
-        && (type == "date" || (type.StartsWith("timestamp", StringComparison.Ordinal) && type[^1] != ']'));
+        && type.Split('(', ' ')[0] is "date" or "datetime" or "timestamp" && type[^1] != ']';
 
-    /// <summary>Whether equal values have equal texts, which padded text and decimals do not.</summary>
-    private static bool HasOneText(ColumnDefinition column) => (column.BaseType ?? column.Type) is var type
-        && (type is "uuid" or "text" || ColumnTypes.IsInteger(type)
-            || (ColumnTypes.IsText(type) && type.Contains("var", StringComparison.Ordinal)));
+    /// <summary>Some catalogs print a column of documents as the longest text.</summary>
+    private static bool IsJson(string type) => type is "json" or "jsonb" or "longtext";
+
+    private static bool HasOneText(ColumnDefinition column) => TextForms.Of(column) is not null;
 }

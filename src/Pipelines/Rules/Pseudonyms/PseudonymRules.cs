@@ -43,6 +43,10 @@ internal sealed class PseudonymRules(PipelineOptions options)
     /// <summary>Returns null if the column has no pseudonym.</summary>
     public PseudonymRule? RuleOf(string table, string column) => Find(table, column).Rules.FirstOrDefault();
 
+    /// <summary>Returns one of <see cref="TextForms"/>.</summary>
+    public string FormOf(string table, string column) =>
+        (Options as PipelineDefinition)?.HashedForms?.GetValueOrDefault($"{table}.{column}") ?? TextForms.Plain;
+
     public bool IsAmbiguous(string table, string column) => Find(table, column).Rules.Length > 1;
 
     public bool Excludes(string table, string column) => Find(table, column) is { Rules: [], IsAllowed: false };

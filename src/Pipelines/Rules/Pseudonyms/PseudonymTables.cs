@@ -7,11 +7,12 @@ namespace Millrace.Pipelines.Rules.Pseudonyms;
 
 /// <summary>
 /// Gives definitions and schemas the form that a target gets. Pure.
-/// Invariant: no result has a hidden column's default, the constant of its old rows, or a condition on its values.
+/// Invariant: no result has a hidden column's default, the constant of its old rows, a condition on its values, or a
+/// statement that names it.
 /// </summary>
 internal static class PseudonymTables
 {
-    private const string HmacType = "character varying(64)";
+    private const int HmacDigits = 64;
 
     public static DescribedTable Apply(this PseudonymRules rules, DescribedTable table) =>
         table is { Row: { } row, Creation: { } creation } && rules.Concerns(creation.Table) ? table with
@@ -30,8 +31,9 @@ internal static class PseudonymTables
 
     public static Migration Apply(this PseudonymRules rules, Migration migration)
     {
-        var before = migration.Before is null ? null : rules.Apply(migration.Before);
-        var after = migration.After is null ? null : rules.Apply(migration.After);
+        var before = migration.Before is null ? null : rules.Apply(migration.Before, migration.Product);
+        var after = migration.After is null ? null : rules.Apply(migration.After, migration.Product);
+        migration = rules.WithoutHiddenSql(migration);
         if (before is null || after is null)
             return migration with { Before = before, After = after };
 
@@ -46,6 +48,24 @@ internal static class PseudonymTables
         return migration with { Before = before, After = after };
     }
 
+    /// <summary>A statement may have a hidden column's constants, and would give it the source's type.</summary>
+    public static Migration WithoutHiddenSql(this PseudonymRules rules, Migration migration)
+    {
+        var hidden = new[] { migration.Before, migration.After }.OfType<TableDefinition>()
+            .SelectMany(table => table.Columns.Where(it => rules.Hides(table.FullName, it.Name)))
+            .Select(column => column.Name.ToUpperInvariant()).ToList();
+        if (hidden is [])
+            return migration;
+        var sql = migration.Statement?.ToUpperInvariant() ?? "";
+        var keepsStatement = migration.Before is not null && !hidden.Exists(name => SqlNames.Mentions(sql, name));
+        var quotesStatement = migration is { Problem: not null, After.Columns.Count: 0 };
+        return migration with
+        {
+            Statement = keepsStatement ? migration.Statement : null,
+            Problem = quotesStatement ? "the table's definition is not known after a statement" : migration.Problem,
+        };
+    }
+
     /// <summary>Whether the target's definition of a table differs from the source's.</summary>
     public static bool Concerns(this PseudonymRules rules, TableDefinition? table) => !rules.IsEmpty
         && table is not null && (rules.HidesAny(table) || table.AllParts.Any(part => !Keeps(rules, table, part)));
@@ -53,6 +73,8 @@ internal static class PseudonymTables
     /// <summary>Whether a migration gives old rows values that only the rules can compute.</summary>
     public static bool Rewrites(this PseudonymRules rules, Migration migration)
     {
+        if (migration is { IsDeparture: false, After: { } table } && TextForms.OutdatedIn(rules, table).Any())
+            return true;
         if (migration is not { IsDeparture: false, Before.FullName: var before, After: { FullName: var name } after })
             return false;
         var actions = after.Columns.Select(it => rules.RuleOf(name, it.Name)?.Action).ToHashSet();
@@ -71,7 +93,7 @@ internal static class PseudonymTables
         }
     }
 
-    private static TableDefinition Apply(this PseudonymRules rules, TableDefinition table)
+    private static TableDefinition Apply(this PseudonymRules rules, TableDefinition table, string product)
     {
         if (!rules.Concerns(table))
             return table;
@@ -79,7 +101,7 @@ internal static class PseudonymTables
         var shown = table.Columns.Where(column => !rules.Omits(table, column));
         return table with
         {
-            Columns = [.. shown.Select(column => ColumnOf(column, rules.RuleOf(table.FullName, column.Name)))],
+            Columns = [.. shown.Select(it => ColumnOf(it, rules.RuleOf(table.FullName, it.Name), product))],
             Parts = table.Parts is null ? null : [.. parts[true]],
             LeftOut = [.. table.LeftOut ?? [], .. parts[false]],
         };
@@ -96,15 +118,13 @@ internal static class PseudonymTables
     }
 
     /// <summary>A keyed hash keeps values distinct, so it does not count as a mask, which no key may have.</summary>
-    private static ColumnDefinition ColumnOf(ColumnDefinition column, PseudonymRule? rule)
+    private static ColumnDefinition ColumnOf(ColumnDefinition column, PseudonymRule? rule, string product)
     {
         if (rule is null)
             return column;
         var isHashed = rule.Method == PseudonymRule.Hmac;
-        return new ColumnDefinition(column.Id, column.Name, isHashed ? HmacType : column.BaseType ?? column.Type)
+        return (isHashed ? BareColumns.OfDigits(column, product, HmacDigits) : BareColumns.Of(column)) with
         {
-            NotNull = column.NotNull,
-            IsInherited = column.IsInherited,
             IsMasked = !isHashed,
             IsRewritten = column.IsRewritten || column.IsFilled,
         };

@@ -33,7 +33,8 @@ internal sealed class TablePseudonyms(PseudonymRules rules, Func<PseudonymKey> k
     public Func<string, string>? IdentityOf(string column) => rules.ActionOf(table, column) switch
     {
         null => text => text,
-        PseudonymRule.Hmac => keyOf().PseudonymOf,
+        PseudonymRule.Hmac when rules.FormOf(table, column) is var form and not TextForms.Encoded =>
+            text => keyOf().PseudonymOf(CanonicalText.Of(text, form)),
         _ => null,
     };
 
@@ -72,12 +73,9 @@ internal sealed class TablePseudonyms(PseudonymRules rules, Func<PseudonymKey> k
         return !change.HasSentOldValue(column.Place) ?? time is { Seconds: 0, Nanos: 0 };
     }
 
-    private static string TextOf(Value value) => value.Kind switch
-    {
-        DataKind.Null or DataKind.Verbatim => "",
-        DataKind.Integer or DataKind.Number or DataKind.String or DataKind.Bytes => value.Text ?? "",
-        _ => throw new FormatException("The value has no text."),
-    };
+    /// <summary>Whether a value that no event's type holds stands for no date at all, and so is no secret.</summary>
+    private static bool IsNoDate(string verbatim) =>
+        verbatim is "infinity" or "-infinity" || verbatim.StartsWith("0000-00-00", StringComparison.Ordinal);
 
     private static Temporal Cut(Temporal time, string unit)
     {
@@ -92,10 +90,12 @@ internal sealed class TablePseudonyms(PseudonymRules rules, Func<PseudonymKey> k
     private Shape NewShape(Schema given)
     {
         var fields = given.Fields ?? [];
-        var columns = fields.Select((it, place) => new Column(it, place, rules.RuleOf(table, it.Name)))
-            .Where(it => !Excludes(it.Field.Name));
-        return new Shape(rules.Apply(table, given), [.. columns])
+        var columns = fields
+            .Select((it, place) => new Column(it, place, rules.RuleOf(table, it.Name), rules.FormOf(table, it.Name)))
+            .ToArray();
+        return new Shape(rules.Apply(table, given), Array.FindAll(columns, it => !Excludes(it.Field.Name)))
         {
+            Given = columns,
             IsClear = !fields.Any(it => Hides(it.Name)),
             Merging = fields.Select(it => it.Name)
                 .FirstOrDefault(name => Hides(name) && rules.RuleOf(table, name)?.NeedsKey != true),
@@ -127,13 +127,12 @@ internal sealed class TablePseudonyms(PseudonymRules rules, Func<PseudonymKey> k
         var value = row.Values[column.Place];
         try
         {
-            if (value.Verbatim is { } text)
-                return column.Type.IsTemporal && text is "infinity" or "-infinity"
-                    ? value : throw new FormatException();
             return rule.Method switch
             {
-                PseudonymRule.Hmac =>
-                    keyOf().PseudonymOf(value.Kind == DataKind.String ? value : Value.Of(TextOf(value))),
+                PseudonymRule.Hmac => keyOf().PseudonymOf(
+                    value.Kind == DataKind.String && column.IsPlain ? value : Value.Of(column.TextOf(value))),
+                _ when value.Verbatim is { } text =>
+                    column.Type.IsTemporal && IsNoDate(text) ? value : throw new FormatException(),
                 PseudonymRule.Mask => column.Mask.Apply(value.Utf8, isFillerPossible: oldOf is not null),
                 _ => DateOf(row, column, rule, oldOf),
             };
@@ -167,7 +166,7 @@ internal sealed class TablePseudonyms(PseudonymRules rules, Func<PseudonymKey> k
     /// <param name="person">The column that identifies the person.</param>
     private int ShiftOf(Struct row, Column date, string person) =>
         row.Schema.IndexOf(person) is >= 0 and var place && row.Values[place] is { IsUnchanged: false } value
-            ? keyOf().ShiftOf(TextOf(value))
+            ? keyOf().ShiftOf(ShapeOf(row.Schema).Given[place].TextOf(value))
             : throw Refusal(date.Field.Name, $"cannot be shifted, because a change lacks the value of {person}");
 
     private TableRefusedException Refusal(string column, string problem) =>
@@ -177,6 +176,9 @@ internal sealed class TablePseudonyms(PseudonymRules rules, Func<PseudonymKey> k
     /// <param name="Columns">One for each of its fields.</param>
     private sealed record Shape(Schema Shown, Column[] Columns)
     {
+        /// <summary>One for each field of the source.</summary>
+        public required Column[] Given { get; init; }
+
         public bool IsClear { get; init; }
 
         /// <summary>A column whose rule could make one key of two; null if there is none.</summary>
@@ -185,10 +187,15 @@ internal sealed class TablePseudonyms(PseudonymRules rules, Func<PseudonymKey> k
 
     /// <param name="Place">In the source's row.</param>
     /// <param name="Rule">Null if it stays clear.</param>
-    private sealed record Column(Field Field, int Place, PseudonymRule? Rule)
+    /// <param name="Form">One of <see cref="TextForms"/>.</param>
+    private sealed record Column(Field Field, int Place, PseudonymRule? Rule, string Form)
     {
         public DataType Type { get; } = DataType.Of(Field.Schema);
 
+        public bool IsPlain { get; } = Form == TextForms.Plain;
+
         public JsonMask Mask => field ??= new JsonMask(Rule?.Argument ?? "");
+
+        public string TextOf(Value value) => CanonicalText.Of(value, Type, Form);
     }
 }

@@ -22,6 +22,26 @@ public sealed class ModeTests
         Assert.Equal((start, isUncertain), (next.FromMicros, next.IsUncertain));
     }
 
+    /// <summary>The last statement has begun before the others, and has waited for their locks.</summary>
+    [Fact]
+    public void WholeSecondsKeepTransactionsApartAlsoInAReplay()
+    {
+        RowVersion[] changes = [Of(200, 8, "0-1-5"), Of(200, 9, "0-1-6"), Of(300, 10, "0-1-6"), Of(100, 11, "0-1-7")];
+        var (latest, starts) = (Latest, new List<long>());
+        foreach (var change in changes)
+        {
+            latest = change.After(latest) ?? throw new InvalidOperationException("The change is lost.");
+            latest = latest with { Change = ChangeId.Parse($"{latest.Change}") };
+            starts.Add(latest.FromMicros);
+        }
+
+        Assert.Equal([200, 201, 201, 202], starts);
+        Assert.All(changes, change => Assert.Null(change.After(latest)));
+
+        static RowVersion Of(long time, long offset, string transaction) =>
+            new([], time) { Change = new(time, offset) { Transaction = transaction } };
+    }
+
     [Fact]
     public void AReplayAddsNothingAlsoAfterACopy()
     {

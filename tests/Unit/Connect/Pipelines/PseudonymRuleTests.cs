@@ -24,7 +24,7 @@ public sealed class PseudonymRuleTests
     [InlineData("visits.day:year", "would merge rows")]
     [InlineData("visits.day:shift by mrn", "could merge rows")]
     [InlineData("visits.day:shift by nobody", "named nobody")]
-    [InlineData("visits.fee:hmac", "hmac needs text")]
+    [InlineData("visits.day:hmac", "hmac needs text")]
     [InlineData("visits.mrn:mask $.a", "paths need json")]
     [InlineData("patients.mrn:hmac", "public.patients.mrn passes its values")]
     public void WhatCannotBeKeptIsRefused(string rule, string reason) =>
@@ -53,6 +53,19 @@ public sealed class PseudonymRuleTests
 
         Assert.Null(guard.Check(new Migration("PostgreSQL", null, Visits)));
         Assert.Contains(reason, guard.Check(new Migration("PostgreSQL", null, later))?.Message);
+    }
+
+    [Fact]
+    public void ATargetGetsNoStatementThatNamesAHiddenColumn()
+    {
+        var table = Visits with { Id = null, Parts = null };
+        var rules = RulesOf("visits.mrn:hmac");
+
+        Assert.Null(StatementOf("ALTER TABLE visits ALTER `MRN` SET DEFAULT 'Ann'"));
+        Assert.NotNull(StatementOf("ALTER TABLE visits ALTER fee SET DEFAULT 1"));
+
+        string? StatementOf(string sql) =>
+            rules.Apply(new Migration("MySQL", table, table) { Statement = sql }).Statement;
     }
 
     [Theory]

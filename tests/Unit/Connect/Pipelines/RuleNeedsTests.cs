@@ -34,29 +34,31 @@ public sealed partial class RuleNeedsTests
         ["--apply-sessions"] = "2",
     };
 
-    /// <summary>What release 0.6.0 has accepted, from its manual. MySQL stands for MariaDB as a target.</summary>
+    /// <summary>What the manual offers, which includes all that release 0.6.0 has accepted.</summary>
     [Theory]
     [InlineData("--where", "postgresql mysql mariadb", "*")]
     [InlineData("--rename", "*", "*")]
-    [InlineData("--pseudonym", "postgresql", "*")]
-    [InlineData("--allow-columns", "postgresql", "*")]
+    [InlineData("--pseudonym", "postgresql mysql mariadb", "*")]
+    [InlineData("--allow-columns", "postgresql mysql mariadb", "*")]
     [InlineData("--mask", "postgresql mysql mariadb sqlserver", "*")]
     [InlineData("--row-ids", "postgresql mysql mariadb", "clickhouse iceberg")]
     [InlineData("--follow-cascades", "mysql mariadb", "clickhouse iceberg")]
     [InlineData("--order-by", "postgresql mysql mariadb", "clickhouse")]
     [InlineData("--partition-by", "postgresql mysql mariadb", "clickhouse iceberg")]
     [InlineData("--apply-sessions", "postgresql mysql mariadb", "postgresql")]
-    [InlineData("--table-prefix", "*", "clickhouse iceberg")]
-    [InlineData("--mode", "postgresql mysql", "clickhouse iceberg", "postgresql>postgresql")]
-    [InlineData("--source-name", "postgresql mysql", "clickhouse iceberg", "postgresql>postgresql")]
+    [InlineData("--table-prefix", "mongodb sqlserver", "clickhouse iceberg postgresql mysql mariadb",
+        "*>clickhouse *>iceberg postgresql>mysql postgresql>mariadb mysql>postgresql mariadb>postgresql")]
+    [InlineData("--mode", "postgresql mysql mariadb", "clickhouse iceberg postgresql mysql mariadb")]
+    [InlineData("--source-name", "postgresql mysql mariadb", "clickhouse iceberg postgresql mysql mariadb")]
     [InlineData("--cast", "postgresql mysql mariadb", "clickhouse iceberg bigquery snowflake mysql mariadb",
         "mysql>postgresql mariadb>postgresql")]
-    public void TheReleasedPairsHaveARule(string option, string sources, string targets, string further = "")
+    public void TheManualsPairsHaveARule(string option, string sources, string targets, string further = "")
     {
         foreach (var pair in Pairs.Where(it => !it.IsStream))
         {
             var (source, target) = (pair.Source.Name, pair.Target.Name);
-            var isExpected = (Has(sources, source) && Has(targets, target)) || Has(further, $"{source}>{target}");
+            var isExpected = (Has(sources, source) && Has(targets, target)) || Has(further, $"{source}>{target}")
+                || Has(further, $"*>{target}");
             var refusal = RefusalOf(pair, PairSettings.Usual, [option]);
             Assert.True(isExpected == (refusal is null), $"{source} to {target}: {refusal?.Problem ?? "accepted"}");
         }
@@ -83,8 +85,8 @@ public sealed partial class RuleNeedsTests
     }
 
     [Theory]
-    [InlineData("mariadb", "clickhouse", "--mode", "a source with exact commit times, and mariadb:// has none")]
-    [InlineData("mysql", "postgresql", "--pseudonym", "a source with lasting column ids")]
+    [InlineData("mariadb", "redis", "--mode", "a target that can scan its rows")]
+    [InlineData("postgresql", "clickhouse", "--follow-cascades", "unlogged cascades, and postgresql:// has none")]
     [InlineData("mongodb", "postgresql", "--mask", "a source with columns")]
     [InlineData("postgresql", "redis", "--row-ids", "a target that can find rows by any column, which Redis cannot")]
     public void ARefusalNamesWhatIsMissing(string source, string target, string option, string lack) =>

@@ -43,6 +43,9 @@ internal sealed class CastRules
 
     public IReadOnlyList<string> Texts { get; }
 
+    /// <summary>Limits the rules to some tables, by their full names; null for all.</summary>
+    public Func<string, bool>? AppliesTo { get; init; }
+
     /// <exception cref="ConnectorException">A text is no rule.</exception>
     public static CastRule Parse(string text) => new CastParser(text).Parse();
 
@@ -70,7 +73,7 @@ internal sealed class CastRules
         select Idle(rule.Text, "it removes a rule that the pipeline does not have", "add to TYPE or using FUNCTION");
 
     public CastRule? RuleOf(TableDefinition table, ColumnDefinition column) =>
-        _ranked.Find(rule => rule.Selects(table, column));
+        AppliesTo?.Invoke(table.FullName) == false ? null : _ranked.Find(rule => rule.Selects(table, column));
 
     /// <summary>A key keeps its values, because two rows could otherwise become one.</summary>
     public ColumnCast? Of(TableDefinition table, ColumnDefinition column)
