@@ -12,16 +12,18 @@ internal static class CoveringDesign
 
     private const int Candidates = 60, MaxDoubtful = 5;
 
-    /// <summary>Every source with every target, and then those that can have most rules.</summary>
+    /// <summary>
+    /// Every source with every target, and then those that can have most rules. At most a third are from PostgreSQL.
+    /// </summary>
     private static readonly List<Route> Routes =
     [
         .. Products.Sources.SelectMany(source => From(source, Products.Targets)),
-        .. From(Products.Postgres, Products.Targets),
-        .. From(Products.Postgres, Products.Postgres, Products.Postgres, Products.Postgres, Products.MySql),
-        .. From(Products.Postgres, Products.ClickHouse, Products.ClickHouse, Products.ClickHouse, Products.Iceberg),
-        .. From(Products.MySql, Products.ClickHouse, Products.ClickHouse, Products.ClickHouse, Products.Iceberg),
-        .. From(Products.MySql, Products.Postgres, Products.MySql),
-        .. From(Products.MariaDb, Products.ClickHouse),
+        .. From(Products.Postgres, Products.Postgres, Products.Postgres, Products.MySql, Products.Topics),
+        .. From(Products.Postgres, Products.ClickHouse, Products.ClickHouse, Products.Iceberg),
+        .. From(Products.MySql, Products.Postgres, Products.Postgres, Products.MySql, Products.MariaDb),
+        .. From(Products.MySql, Products.ClickHouse, Products.Iceberg, Products.Topics),
+        .. From(Products.MariaDb, Products.Postgres, Products.MySql, Products.MariaDb),
+        .. From(Products.MariaDb, Products.ClickHouse, Products.Iceberg, Products.Topics),
     ];
 
     private static readonly Lazy<List<Combination>> Covering = new(Cover);

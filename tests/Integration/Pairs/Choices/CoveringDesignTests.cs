@@ -39,6 +39,10 @@ public sealed class CoveringDesignTests
     public void MostPipelinesHaveManyRules() =>
         Assert.InRange(Design.Count(chosen => chosen.Rules.Count >= 5), CoveringDesign.Size / 2, CoveringDesign.Size);
 
+    [Fact]
+    public void TwoThirdsOfTheSeedsHaveAnotherSourceThanPostgres() =>
+        Assert.InRange(Design.Count(chosen => chosen.Source == Products.Postgres), 1, CoveringDesign.Size / 3);
+
     private static IEnumerable<string> PairsIn(Combination chosen)
     {
         string[] choices =

@@ -6,23 +6,26 @@ internal static class Manual
 {
     /// <summary>Whether the rule can be added to those that the combination has.</summary>
     public static bool Offers(Combination chosen, Rule rule) =>
-        OffersAlone(chosen.Source, chosen.Target, rule)
+        OffersFor(chosen, rule)
         && chosen.Rules.All(other => !Excludes(chosen.Source, rule, other) && !Excludes(chosen.Source, other, rule));
 
-    private static bool OffersAlone(string source, string target, Rule rule)
+    private static bool OffersFor(Combination chosen, Rule rule)
     {
+        var (source, target) = (chosen.Source, chosen.Target);
         var (fromPostgres, fromTables) = (source == Products.Postgres, Products.IsRelational(source));
         var (toTables, toAnalytic) = (Products.IsRelational(target), Products.IsAnalytic(target));
         var toTopics = target == Products.Topics;
         return rule switch
         {
             Rule.Mask or Rule.ExcludeColumns => fromTables,
-            Rule.Hmac or Rule.Cut or Rule.Shift or Rule.JsonMask or Rule.AllowColumns => fromPostgres && !toTopics,
+            Rule.Hmac or Rule.Cut or Rule.Shift or Rule.JsonMask or Rule.AllowColumns =>
+                fromTables && (!toTopics || chosen.Defaults == "0.7"),
             Rule.Where => fromTables && !toTopics,
             Rule.Rename => !toTopics,
             Rule.Cast => fromTables && (toAnalytic || (toTables && source != target)),
-            Rule.SoftDelete or Rule.History or Rule.SourceName =>
-                (toAnalytic && source is Products.Postgres or Products.MySql) || (fromPostgres && target == source),
+            Rule.SoftDelete or Rule.History or Rule.SourceName => fromTables && (toAnalytic || toTables),
+            Rule.Prefix =>
+                toAnalytic || (toTables && (!Products.AreOneFamily(source, target) || chosen.Has(Rule.SourceName))),
             Rule.Keyless => fromTables && (toTables || toTopics),
             Rule.RowIds => fromTables && toAnalytic,
             Rule.Cascades => fromPostgres || (fromTables && toTables),

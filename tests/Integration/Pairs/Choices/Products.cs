@@ -10,9 +10,13 @@ internal static class Products
     public static IReadOnlyList<string> Sources { get; } = [Postgres, MySql, MariaDb, Mongo];
 
     public static IReadOnlyList<string> Targets { get; } =
-        [Postgres, ClickHouse, MySql, Redis, Webhook, Topics, Mongo, Iceberg, Search];
+        [Postgres, ClickHouse, MySql, Redis, Webhook, Topics, Mongo, Iceberg, Search, MariaDb];
 
     public static bool IsRelational(string product) => product is Postgres or MySql or MariaDb;
+
+    /// <summary>Whether the target gets the source's own SQL.</summary>
+    public static bool AreOneFamily(string source, string target) =>
+        IsRelational(source) && IsRelational(target) && (source == Postgres) == (target == Postgres);
 
     public static bool IsAnalytic(string product) => product is ClickHouse or Iceberg;
 }

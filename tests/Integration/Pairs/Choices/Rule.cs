@@ -18,6 +18,7 @@ internal enum Rule
     SoftDelete,
     History,
     SourceName,
+    Prefix,
 
     /// <summary>A table without a key, and no option for it.</summary>
     Keyless,

@@ -20,7 +20,7 @@ internal static class ExpectedRows
                 [FoundRows.Ordinal] = $"{index}",
                 ["_deleted"] = $"{version.IsDeleted}",
                 ["_current"] = $"{index == versions.Count - 1 && !version.IsDeleted}",
-                ["_uncertain"] = $"{version.Sample.IsCopied}",
+                ["_uncertain"] = $"{version.Sample.IsCopied || rules.HasCoarseTimes}",
             },
         }))],
         Mode.SoftDelete => [.. VersionsByKey(rules).Select(versions => Flagged(versions[^1]))],

@@ -81,6 +81,8 @@ internal sealed class TableJudge(Combination combination, TableRules rules, List
             if (!versions.Select(row => row["_valid_to"]).SequenceEqual(starts))
                 return $"has versions of {FoundRows.KeyOf(rules, versions[0])} that do not follow each other.";
         }
+        if (rules.HasCoarseTimes)
+            return null;
         var startOf = _found.ToDictionary(VersionOf, row => row["_valid_from"]);
         var commits = _expected.Where(row => !row.Sample.IsCopied).OrderBy(row => row.Sample.Commit)
             .Select(row => new { row.Sample.Commit, Start = startOf[VersionOf(row.Values)] }).Distinct().ToList();

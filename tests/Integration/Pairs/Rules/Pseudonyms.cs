@@ -14,7 +14,9 @@ internal static class Pseudonyms
     /// <summary>The paths that <see cref="Masked"/> hides.</summary>
     public const string Paths = "$.phone $.kin.name";
 
-    public static string Hmac(string text) => Convert.ToHexStringLower(Hash(Encoding.UTF8.GetBytes(text)));
+    /// <summary>It hashes the text that PostgreSQL gives the value.</summary>
+    public static string Hmac(string text, ValueKind kind) => Convert.ToHexStringLower(Hash(Encoding.UTF8.GetBytes(
+        kind switch { ValueKind.Bytes => $@"\x{text}", ValueKind.Integers => $"{{{text[1..^1]}}}", _ => text })));
 
     public static DateTime Cut(DateTime time, string period) =>
         new(time.Year, period == "year" ? 1 : time.Month, period == "day" ? time.Day : 1);

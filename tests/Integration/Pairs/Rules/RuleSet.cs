@@ -17,10 +17,11 @@ internal sealed class RuleSet
     public RuleSet(Combination combination, IEnumerable<ShopTable> tables, string keyFile)
     {
         _combination = combination;
-        Tables = [.. tables.Select(table => new TableRules(table))];
+        var hasCoarseTimes = combination.Source == Products.MariaDb;
+        Tables = [.. tables.Select(table => new TableRules(table) { HasCoarseTimes = hasCoarseTimes })];
 
-        // A filter needs to know the modes, and an allow list the pseudonyms.
-        foreach (var rule in combination.Rules.OrderBy(rule => rule is Rule.Where or Rule.AllowColumns))
+        // A filter needs to know the modes, an allow list the pseudonyms, and a prefix the names.
+        foreach (var rule in combination.Rules.OrderBy(rule => rule is Rule.Where or Rule.AllowColumns or Rule.Prefix))
             Add(rule, combination.RandomFor($"{rule}"));
         if (combination.HasAny(Rule.Hmac, Rule.Shift))
             Options.AddRange("--pseudonym-key", $"${{file:{keyFile}}}");
@@ -84,6 +85,10 @@ internal sealed class RuleSet
                 Options.AddRange("--source-name", "acme");
                 Tables.ForEach(rules => rules.SourceName = "acme");
                 break;
+            case Rule.Prefix:
+                Options.AddRange("--table-prefix", "east_");
+                Tables.ForEach(rules => rules.TargetName = $"east_{rules.TargetName}");
+                break;
             case Rule.RowIds:
                 Options.Add("--row-ids");
                 Tables.ForEach(it => it.HasRowIds = !it.Table.HasKey && Products.IsAnalytic(_combination.Target));
@@ -100,18 +105,21 @@ internal sealed class RuleSet
         Options.AddRange(option, string.Join(',', Tables.Select(rules => $"{rules.Table.Name}.{column}")));
     }
 
-    /// <summary>A foreign key has the pseudonyms of the key that it refers to.</summary>
+    /// <summary>A foreign key has the pseudonyms of the key that it refers to, and then cannot be followed.</summary>
     private void AddHmac(Random random)
     {
         List<string> columns = ["email", "token"];
-        if (!random.OneIn(3))
+        if (!random.OneIn(3) && !_combination.Has(Rule.FollowCascades))
             columns.AddRange("n", "code", "parent");
         if (random.OneIn(2))
-            columns.Add("body");
+            columns.AddRange("body", "photo", "tags");
         foreach (var rules in Keyed)
         {
             foreach (var column in columns.Where(column => rules.Table.Find(column) is not null))
-                AddPseudonym(rules, column, "hmac", (text, _) => Pseudonyms.Hmac(text), ValueKind.Text);
+            {
+                var kind = rules.Table[column].Kind;
+                AddPseudonym(rules, column, "hmac", (text, _) => Pseudonyms.Hmac(text, kind), ValueKind.Text);
+            }
         }
     }
 
@@ -182,11 +190,16 @@ internal sealed class RuleSet
         }
     }
 
-    /// <summary>The two modes share the tables people and notes, in the order that the seed chooses.</summary>
+    /// <summary>
+    /// The two modes share two tables, in the order that the seed chooses. A relational target repeats MySQL's cascades
+    /// by its own foreign keys, so their parent has no mode there.
+    /// </summary>
     private void AddMode(Mode mode, string word)
     {
-        var takesPeople = _combination.RandomFor("modes").OneIn(2) == (mode == Mode.History);
-        var rules = Tables.Single(it => it.Table.Name == (takesPeople ? "people" : "notes"));
+        var repeatsCascades = _combination.Source != Products.Postgres && Products.IsRelational(_combination.Target)
+            && _combination.Has(Rule.Cascades);
+        var takesNotes = _combination.RandomFor("modes").OneIn(2) != (mode == Mode.History);
+        var rules = Tables.Single(it => it.Table.Name == (takesNotes ? "notes" : repeatsCascades ? "items" : "people"));
         rules.Mode = mode;
         Options.AddRange("--mode", $"{rules.Table.Name}={word}");
     }

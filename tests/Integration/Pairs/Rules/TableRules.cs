@@ -23,6 +23,9 @@ internal sealed class TableRules(ShopTable table)
 
     public Mode Mode { get; set; }
 
+    /// <summary>Whether the source logs only whole seconds, so that no version's time is certain.</summary>
+    public bool HasCoarseTimes { get; init; }
+
     public bool HasRowIds { get; set; }
 
     /// <summary>The value of <c>_source</c>; null unless the table is shared.</summary>
