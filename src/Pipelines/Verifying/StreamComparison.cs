@@ -4,6 +4,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Io;
 using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Topics;
 
@@ -62,8 +63,9 @@ internal sealed class StreamComparison(VerificationPass pass, ConnectorConfig wr
             .OpenViewAsync(1, pass.Position?.Source, cancellation);
         List<ViewTable> chosen = [.. view.Tables.Where(table => tables.Contains(table.Names.FullName))];
         var planned = new PlannedRows(pass);
-        foreach (var described in await view.DescribeAsync(chosen, cancellation))
+        foreach (var source in await view.DescribeAsync(chosen, cancellation))
         {
+            var described = pass.Plan.Pseudonyms.Apply(source);
             var name = described.Table.Names.FullName;
             if (described.Creation?.Table.IsUnlogged == true)
             {
