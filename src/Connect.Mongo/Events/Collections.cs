@@ -32,15 +32,16 @@ internal static class Collections
     {
         var (names, rules) = (context.Tables.NamesOf(table), FieldRules.Of(context.Config, table.Schema, table.Name));
         var hidden = HiddenFields.Of(context.Config, table.FullName);
+        var id = new ColumnType(Schema.String, (bson, output) => WriteId(bson, hidden, output), "\"0\"", []);
+        var document = new ColumnType(Json, (bson, output) => output.String(ExtendedJson.Of(
+            BsonType.Document, hidden is null ? bson : hidden.Apply(bson), JsonForm.Document, rules)), "null", []);
+        var update = new ColumnType(
+            UpdateSchema, (bson, output) => WriteUpdate(bson, hidden, rules, output), "null", []);
         TableColumn[] row =
         [
-            new("_id", "id", Id, new(Schema.String, (id, output) => WriteId(id, hidden, output), "\"0\"", []),
-                notNull: true),
-            new("document", "document", Document, new(Json, (bson, output) => output.String(
-                ExtendedJson.Of(BsonType.Document, hidden is null ? bson : hidden.Apply(bson), JsonForm.Document, rules)),
-                "null", []), notNull: false),
-            new("update", "update", Update,
-                new(UpdateSchema, (bson, output) => WriteUpdate(bson, hidden, rules, output), "null", []), notNull: false),
+            new("_id", "id", Id, id, notNull: true),
+            new("document", "document", Document, document, notNull: false),
+            new("update", "update", Update, update, notNull: false),
         ];
         var envelope = Schema.Struct($"{names.Record}.Envelope", null, new Field("before", Json),
             new Field("after", Json), new Field("updateDescription", UpdateSchema),

@@ -93,7 +93,8 @@ internal static class SourceSettings
         [DatabaseIncludeList, DatabaseExcludeList, CollectionIncludeList, CollectionExcludeList];
 
     public static SourceProperties All { get; } =
-        new("mongodb", "io.debezium.connector.mongodb.MongoDbConnector", [.. Own, .. FieldRules.Properties, .. HiddenFields.Properties])
+        new("mongodb", "io.debezium.connector.mongodb.MongoDbConnector",
+            [.. Own, .. FieldRules.Properties, .. HiddenFields.Properties])
         {
             Relational = false,
             IsFamily = key => key.StartsWith(Filters + ".", StringComparison.Ordinal),

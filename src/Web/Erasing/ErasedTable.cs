@@ -85,7 +85,8 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
         async Task<RowSearch> ScanAsync(TopicErasure scanned, RowSearch? first)
         {
             // The topic may have events from before its pseudonyms, and a found key may be a pseudonym already.
-            var links = Links.ConvertAll(it => it with { Ids = [.. it.Ids, .. scanned.LinkOf(it)?.Ids ?? []] });
+            var links = Links.ConvertAll(
+                it => scanned.LinkOf(it) is { } own ? own with { Ids = [.. it.Ids, .. own.Ids] } : it);
             var next = new RowSearch(links, isTable: names is not null, scanned.IsCompacted, first);
             await foreach (var (_, stored) in scanned.ScanAsync())
             {

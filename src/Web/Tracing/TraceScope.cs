@@ -108,7 +108,8 @@ internal sealed record TraceScope(string Capture, IReadOnlyList<TracedTable> Tab
         if (Key is null || IsRemoval || plan.Tables.ConditionIn(Tables[0].Name) is not { } filter)
             return Verdict.Done;
         var truth = plan.Documents is { } documents ? (Change is null ? Truth.Undecided : documents.Selects(Change))
-            : isApplied && Change is null && RowInTopic is { } json ? new ReadableRow(JsonElement.Parse(json)).Of(filter)
+            : isApplied && Change is null && RowInTopic is { } json
+                ? new ReadableRow(JsonElement.Parse(json)).Of(filter)
             : Change is { } change && new TypedChanges().Read(change).After is { } after ? filter.Of(after)
             : Truth.Undecided;
         return truth switch

@@ -141,7 +141,8 @@ public sealed class DocumentRowTests(DocumentServers servers) : IClassFixture<Do
         await source.VerifyAsync();
 
         Assert.Equal("19.90", await redis.Database.HashGetAsync("things:65a000000000000000000001", "total"));
-        Assert.Equal(["", "1.5"], (await redis.Database.HashGetAsync("things:5", ["total", "late"])).Select(it => $"{it}"));
+        Assert.Equal(["", "1.5"],
+            (await redis.Database.HashGetAsync("things:5", ["total", "late"])).Select(it => $"{it}"));
         Assert.False(await redis.Database.KeyExistsAsync("things:\"5\""));
         await source.RunAsync(0, "delete");
 
@@ -167,14 +168,20 @@ public sealed class DocumentRowTests(DocumentServers servers) : IClassFixture<Do
         await source.DeleteAsync("{}");
         await source.VerifyAsync();
 
-        var lines = await PipelineCommands.RunAsync(0, "consume", $"{source.Name}.{source.Name}.things", "--exit",
-            "--json", "--bootstrap", source.Server.Bootstrap);
+        var lines = await ConsumeAsync();
         var records = lines.Split('\n').Where(it => it.StartsWith('{')).Select(it => JsonNode.Parse(it)!).ToList();
         Assert.All(records, it => Assert.Equal("""{"_id":"65a000000000000000000001"}""", it["key"]?.ToJsonString()));
         Assert.Equal(["r 19.90 2021-03-04T05:06:07Z", "u 3 2021-03-04T05:06:07Z", "d"],
             records.Select(it => it["value"]).OfType<JsonNode>()
                 .Select(it => $"{it["op"]} {it["after"]?["total"]} {it["after"]?["at"]}".TrimEnd()));
+
+        const string Id = """{"$oid": "65a000000000000000000001"}""";
+        await source.Server.RunAsync(0, "erase", $"{source.Name}.things", Id, "--execute");
+        Assert.DoesNotContain("2021", await ConsumeAsync());
         await source.RunAsync(0, "delete");
+
+        Task<string> ConsumeAsync() => PipelineCommands.RunAsync(0, "consume", $"{source.Name}.{source.Name}.things",
+            "--exit", "--json", "--bootstrap", source.Server.Bootstrap);
     }
 
     [Fact]

@@ -82,7 +82,8 @@ public sealed class FieldRuleTests(Servers databases, DocumentServers servers) :
         await source.VerifyAsync();
         await source.DeleteAsync("{_id: {$gte: 1}}");
         await source.VerifyAsync();
-        Assert.Matches("""\A{ "_id" : "\w{64}", "a" : { "email" : "\w{64}" }, "list" : \[{ "kept" : { "x" : 1 } }\] }\z""",
+        Assert.Matches(
+            """\A{ "_id" : "\w{64}", "a" : { "email" : "\w{64}" }, "list" : \[{ "kept" : { "x" : 1 } }\] }\z""",
             Assert.Single(await target.Documents()).ToJson());
         await source.RunAsync(0, "delete");
 
@@ -105,7 +106,10 @@ public sealed class FieldRuleTests(Servers databases, DocumentServers servers) :
         await using var target = await StartAsync("mongodb", source);
         var random = new Random(Seed);
         string[] values =
-            ["1", "2.5", "5", "NumberLong(7)", "NumberDecimal('5.0')", "'5'", "'x'", "true", "null", "NaN", "[1, 9]", "{}"];
+        [
+            "1", "2.5", "5", "NumberLong(7)", "NumberDecimal('5.0')", "'5'", "'x'", "true", "null", "NaN", "[1, 9]",
+            "{}",
+        ];
         await source.InsertAsync([.. Enumerable.Range(0, 60).Select(id => $"{{_id: {id}, {Fields()}}}")]);
         await source.ReplicateAsync(target.Url, "--where", $"things:{filter}");
         await source.VerifyAsync();
@@ -118,7 +122,8 @@ public sealed class FieldRuleTests(Servers databases, DocumentServers servers) :
 
         string Any() => values[random.Next(values.Length)];
 
-        string Fields() => $"c: {Any()}, a: " + (random.Next(2) == 0 ? $"{{b: {Any()}}}" : $"[{{b: {Any()}}}, {Any()}]");
+        string Fields() =>
+            $"c: {Any()}, a: " + (random.Next(2) == 0 ? $"{{b: {Any()}}}" : $"[{{b: {Any()}}}, {Any()}]");
     }
 
     [Fact]
@@ -162,7 +167,8 @@ public sealed class FieldRuleTests(Servers databases, DocumentServers servers) :
             return new(table.Url,
                 async () => (await table.LinesAsync("SELECT _document FROM things")).Select(BsonDocument.Parse));
         }
-        var copy = source.Things.Database.Client.GetDatabase($"{source.Name}_copy").GetCollection<BsonDocument>("things");
+        var copy = source.Things.Database.Client.GetDatabase($"{source.Name}_copy")
+            .GetCollection<BsonDocument>("things");
         return new($"{source.Url}_copy", async () => await copy.Find("{}").ToListAsync(Token));
     }
 

@@ -45,8 +45,9 @@ internal sealed record RowStore(IAsyncDisposable Server, string Url, Func<Task<I
             return found["hits"]!["hits"]!.AsArray().Select(hit => Restored(hit!["_source"]![field]!));
         }
 
-        static string Restored(JsonNode value) => value is JsonObject { Count: 1 } only && only["_json_text"] is { } parts
-            ? string.Concat(parts.AsArray().Select(part => $"{part}")) : value.ToJsonString();
+        static string Restored(JsonNode value) =>
+            value is JsonObject { Count: 1 } only && only["_json_text"] is { } parts
+                ? string.Concat(parts.AsArray().Select(part => $"{part}")) : value.ToJsonString();
     }
 
     private static RowStore Of(PrivateSeaweed lake)

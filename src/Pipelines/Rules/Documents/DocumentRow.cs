@@ -28,7 +28,7 @@ internal readonly record struct DocumentField(string Name, Schema Schema, Value 
     }
 }
 
-/// <summary>A document in the form of <see cref="DocumentToRow"/>, before a table gives it columns. Immutable.</summary>
+/// <summary>A document in the form of <see cref="DocumentToRow"/>, before it has columns. Immutable.</summary>
 /// <param name="Key">The _id as text.</param>
 /// <param name="Whole">Null if the document is deleted.</param>
 internal sealed record DocumentRow(string Key, JsonElement? Whole)

@@ -68,7 +68,7 @@ internal sealed class TablePlans(
     public bool ReshapesRows => CastsVersions
         || (DerivesColumns && Options is { Cast.Count: > 0 } or { RowIds: true } or { FollowCascades: true });
 
-    private bool CastsVersions => target is not null && Tables.HasModes && Options.Cast.Count > 0;
+    private bool CastsVersions => target is not null && Documents is null && Tables.HasModes && Options.Cast.Count > 0;
 
     private bool DerivesColumns => source?.HasDefinitions == true && target?.DerivesColumns == true;
 

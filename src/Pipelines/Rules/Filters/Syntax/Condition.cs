@@ -13,7 +13,7 @@ internal sealed record Negation(Condition Part) : Condition;
 /// <summary>Tests one column. IN is <see cref="Relation.Equal"/> with several constants.</summary>
 internal sealed record ColumnTest(ColumnName Column, Relation Relation, FilterConstant[] Constants) : Condition
 {
-    /// <summary>Whether its negation stands for &gt;= or &lt;=. That matters where a field has several values.</summary>
+    /// <summary>Whether its negation stands for &gt;= or &lt;=. That matters for a field with several values.</summary>
     public bool IsOpposite { get; init; }
 
     /// <param name="order">The sign of a value minus one of the constants.</param>
