@@ -1,7 +1,11 @@
 using System.Collections.Immutable;
 using Millrace.Connect;
 using Millrace.Connect.Config;
+using Millrace.Connect.Copying;
 using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Rules;
+using Millrace.Pipelines.Rules.Cascades;
+using Millrace.Pipelines.Rules.Documents;
 using Millrace.Pipelines.Rules.Modes;
 using Millrace.Pipelines.Rules.Pseudonyms;
 
@@ -20,9 +24,14 @@ internal sealed class ModePlan(ConnectorConfig sink, ImmutableDictionary<string,
         var pseudonyms = PseudonymRules.Of(sink.Given);
         var mirrors = written.Where(name => stored.GetValueOrDefault(name)?.Mode is null).ToHashSet();
         var usual = Tenancy.Of(sink.Given).SourceName is null ? null : TableRule.SharedMirror;
+        var cascades = new TableRules(source: null, sink.Given);
         foreach (var table in tables)
         {
             var name = table.Names.FullName;
+            if (MissedCascades.OfVersions(table.Published, cascades) is { } missed)
+                yield return new Finding(usual is null ? Impossible : LayoutPlan.Unfit, missed,
+                    $"leave the table out with --exclude {table.Listed}. If those actions never run, give "
+                    + "--ignore-cascades");
             var rule = rules.GetValueOrDefault(name) ?? new TableRule(table.Names);
             if ((rule.Mode ?? usual) is not { } mode)
                 continue;
@@ -33,9 +42,12 @@ internal sealed class ModePlan(ConnectorConfig sink, ImmutableDictionary<string,
                 yield return Refusal(rule, "the target has it as a mirror", "leave the table out with --exclude, "
                     + "rename it in the target, and then give --include together with --mode");
             else if (stored.GetValueOrDefault(name)?.Mode is null
-                && !ModeLimits.TryGetColumns(mode, pseudonyms.Apply(table.Published), out _, out var obstacle))
+                && !ModeLimits.TryGetColumns(mode, ShownOf(table), out _, out var obstacle))
                 yield return Refusal(rule, obstacle, $"{remove}, or such a column with --exclude-columns");
         }
+
+        DescribedTable ShownOf(SurveyedTable table) =>
+            table.IsCollection ? CollectionTable.Empty.Describe(table.Published) : pseudonyms.Apply(table.Published);
     }
 
     private static Finding Refusal(TableRule rule, string reason, string fix) => rule.Mode is null

@@ -36,10 +36,22 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
     public string? Topics { get; init; }
 
     /// <summary>
+    /// True if the pipeline makes rows of its source's documents. Null if its sink gets their events. It never changes,
+    /// because it decides the target's columns.
+    /// </summary>
+    public bool? DocumentRows { get; init; }
+
+    /// <summary>
     /// For each table with a pseudonym, the columns that it had then and those that the user has published since. Its
     /// other columns are withheld. Null if new columns are published, or an allow list decides.
     /// </summary>
     public IReadOnlyDictionary<string, string[]>? DecidedColumns { get; init; }
+
+    /// <summary>
+    /// By the full names of hashed columns, how their values become one text, such as by lower case. Null if all are
+    /// hashed as they are.
+    /// </summary>
+    public IReadOnlyDictionary<string, string>? HashedForms { get; init; }
 
     public static ImmutableDictionary<string, TableRule> RulesOf(IReadOnlyDictionary<string, string> sink) =>
         sink.TryGetValue(Property, out var json) ? Parse(json).Rules : [];

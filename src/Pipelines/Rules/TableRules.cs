@@ -30,13 +30,21 @@ internal sealed class TableRules(SourceScheme? source, IReadOnlyDictionary<strin
 
     public bool HasModes => SharesTables || All.Values.Any(rule => rule.Mode is not null);
 
+    /// <summary>Whether the target must repeat the unlogged cascades, which it does by its own foreign keys.</summary>
+    public bool RepeatsCascades { get; } = sink.GetValueOrDefault(TargetProperties.CascadesEnabled) == "true"
+        && sink.TryGetValue(PipelineDefinition.Property, out var json)
+        && PipelineDefinition.Parse(json).IgnoreCascades != true;
+
     private bool HidesCascades => source?.HidesCascades == true;
 
     /// <summary>Null for a mirror that the pipeline has to itself.</summary>
     public string? ModeOf(string table) =>
         All.GetValueOrDefault(table)?.Mode ?? (SharesTables ? TableRule.SharedMirror : null);
 
-    public RowFilter? FilterOf(string table) => All.GetValueOrDefault(table)?.Where is not { } text ? null
+    /// <summary>The filter of a table's rows. That of a collection has applied before it becomes a table.</summary>
+    public RowFilter? FilterOf(string table) => source?.HasDocuments == true ? null : ConditionIn(table);
+
+    public RowFilter? ConditionIn(string table) => All.GetValueOrDefault(table)?.Where is not { } text ? null
         : _filters.GetOrAdd(table, RuleOptions.Parse, text);
 
     /// <summary>Whether a migration may not fit the rules, so that it is left to a copy.</summary>
