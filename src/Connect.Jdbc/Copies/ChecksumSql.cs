@@ -103,7 +103,7 @@ internal sealed class MySqlChecksums(SqlDialect dialect) : ChecksumSql(dialect)
         var text = column.Kind switch
         {
             LogicalKind.Integer or LogicalKind.Decimal => $"{name} + 0", // without ZEROFILL
-            LogicalKind.Float => $"{name} + 0e0", // with all digits
+            LogicalKind.Float => WithAllDigits($"{name} + 0e0"),
             LogicalKind.Bits => $"LPAD(BIN({name}), {column.Declared.Split('(', ')')[1]}, '0')",
             LogicalKind.Bytes or LogicalKind.Vector => $"LOWER(HEX({name}))",
             LogicalKind.Geometry => $"CONCAT('SRID=', ST_SRID({name}), ';', SUBSTRING(HEX({name}), 9))",
@@ -131,4 +131,10 @@ internal sealed class MySqlChecksums(SqlDialect dialect) : ChecksumSql(dialect)
                 + $"OR {columns[i]} = {values[i]} AND {condition})";
         return condition;
     }
+
+    /// <summary>MySQL rounds a double's text to 22 characters, which a long exponent exceeds, except in JSON.</summary>
+    private static string WithAllDigits(string number) =>
+        $"IF({number} <> 0 AND ABS({number}) NOT BETWEEN 1e-9 AND 1e15, "
+        + $"REPLACE(REPLACE(CONVERT(JSON_ARRAY({number}) USING utf8mb4), '[', ''), ']', ''), "
+        + $"CONVERT({number} USING utf8mb4))";
 }
