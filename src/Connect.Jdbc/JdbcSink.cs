@@ -143,6 +143,14 @@ public sealed partial class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory,
         CutoverContext context, CancellationToken cancellation) =>
         new JdbcCutover(await ConnectAsync(context.Target.Config, cancellation), context);
 
+    async Task<List<Finding>> ICutoverTarget.TryRowsAsync(
+        TargetContext context, ICopySource source, CancellationToken cancellation)
+    {
+        await using var database = await ConnectAsync(context.Config, cancellation);
+        await using var trial = new RowTrial(database, source, new(context.Config, _ => { }, this));
+        return await trial.RunAsync(cancellation);
+    }
+
     async Task<List<Finding>> ICastTarget.CheckCastsAsync(
         ConnectorConfig sink, CastSurvey survey, CancellationToken cancellation)
     {

@@ -23,6 +23,8 @@ internal sealed class CastChecks(Database database, CastSurvey survey)
 
     private SqlDialect Dialect => database.Dialect;
 
+    private bool IsWayBack => database.Settings.WayBack is not null;
+
     public async Task<List<Finding>> RunAsync(CancellationToken cancellation)
     {
         var product = survey.Tables is [{ Creation: { } first }, ..] ? first.Product : CastColumns.SourceOf(database);
@@ -32,6 +34,8 @@ internal sealed class CastChecks(Database database, CastSurvey survey)
         {
             if (rule.Text == CastRules.Defaults && Dialect is not PostgresDialect)
                 _problems[rule.Text] = "it is for a copy from MySQL or MariaDB to PostgreSQL";
+            else if (IsWayBack && AltersColumn(rule.Cast))
+                _problems[rule.Text] = "it would alter a column of the old database, which a way back never does";
             else if (rule.Cast?.Type is { } type && !await CanHaveTypeAsync(type, cancellation))
                 _problems[rule.Text] = $"the target has no type {type}";
         }
@@ -47,6 +51,10 @@ internal sealed class CastChecks(Database database, CastSurvey survey)
             .. tables.SelectMany(table => ChangedLinks(table.Creation.Table)),
         ];
     }
+
+    /// <summary>Only a rule that names a column alters a table that was there before the pipeline.</summary>
+    private static bool AltersColumn(ColumnCast? cast) =>
+        cast is { IsOfColumn: true } and ({ Type: not null } or { DropsDefault: true } or { DropsNotNull: true });
 
     /// <summary>The other functions change only values that the parent's key could not have either.</summary>
     private static IEnumerable<Finding> ChangedLinks(TableDefinition table) =>
@@ -89,7 +97,7 @@ internal sealed class CastChecks(Database database, CastSurvey survey)
     private IEnumerable<(string Column, ValueProbe Probe)> ProbesOf(TranslatedTable table)
     {
         var (source, product) = (table.Creation.Table, table.Creation.Product);
-        var conversions = new Conversions(product, source, Dialect);
+        var conversions = new Conversions(product, source, Dialect, database.Settings.WayBack);
         var shape = table.Present is null ? table.Difference.Wanted : table.Difference.Shape(table.Present).Table;
         foreach (var column in source.Columns.Where(it => it is { IsMasked: false, Generated: null }))
         {
@@ -108,7 +116,7 @@ internal sealed class CastChecks(Database database, CastSurvey survey)
             var refusesNull = stored.NotNull && (!column.NotNull || CastRule.YieldsNull(origin.Function));
             var probes = new ValueProbes(TypeMapping.DialectOf(product), Dialect, target, origin, advice);
             foreach (var probe in probes.All(refusesNull))
-                yield return (name, probe);
+                yield return (name, IsWayBack ? probe with { Option = null } : probe);
         }
     }
 

@@ -108,7 +108,7 @@ internal sealed class ChecksumVerification(Database target, ITableScanner source
         if (incomparable.Exists(key.Contains))
             return null;
         var columns = key.Union(shared.Keys.Except(incomparable)).Select(name => shared[name]).ToList();
-        var forms = columns.Select((it, i) => CheckedTable.FormOf(it.Source, it.Mapped is not null, i < key.Count));
+        var forms = columns.Select((it, i) => it.FormAs(isKey: i < key.Count));
         var filter = pass.Plan.Tables.ConditionOf(table);
         return new CheckedPair(result,
             Side(SourceOf(creation), new TableName(names.Schema, names.Name), column => column.Source, filter),

@@ -33,6 +33,7 @@ internal sealed class JdbcSettings
     private readonly ConnectorConfig _config;
     private DocumentMode? _documents;
     private readonly bool _isDebezium;
+    private readonly Lazy<FormerTypes?> _wayBack;
 
     /// <exception cref="ConfigException">The URL or the format of table names is wrong.</exception>
     public JdbcSettings(ConnectorConfig config, JdbcFlavor flavor)
@@ -67,6 +68,7 @@ internal sealed class JdbcSettings
         Staging = config[S3Properties.BucketName].Length > 0
             ? S3Settings.Of(config, new SinkStoreContext(config.Context)) : null;
         Context = config.Context;
+        _wayBack = new(() => FormerTypes.Of(config.Given));
         Login = new DriverLogin(Url, Driver, byUrl ? config : null);
     }
 
@@ -89,6 +91,9 @@ internal sealed class JdbcSettings
     public bool LowersNames => TargetProperties.LowersNames(_config.Given);
 
     public CastRules Casts => field ??= PipelineDefinition.CastsOf(_config.Given);
+
+    /// <summary>Set if the target is the old database of a cutover between two products.</summary>
+    public FormerTypes? WayBack => _wayBack.Value;
 
     /// <summary>The scheme of a pipeline's source; empty for a plain sink.</summary>
     public string SourceScheme => _config.Given.GetValueOrDefault(PipelineSettings.FromProperty, "").Split(':')[0];

@@ -99,6 +99,18 @@ internal sealed class ConvertedSql(SqlDialect from, SqlDialect to)
             + $"FROM generate_series({inPostgres}, length({sent}), 8) millrace_at)", Bytes));
     }
 
+    /// <summary>
+    /// What MySQL's float(m,d) or double(m,d) stores for a double of PostgreSQL with at most d digits after its point.
+    /// Any other double stays, so it is equal only if the column has exactly that.
+    /// </summary>
+    private static string AsRounded(string value, DataType column)
+    {
+        var (unit, digits) = ($"1e{column.Scale}::float8", $"{value}::text::numeric");
+        var stored = $"(floor({value}) + round(({value} - floor({value})) * {unit}) / {unit})";
+        return $"(CASE WHEN abs({value}) < 1e38 AND {digits} = round({digits}, {column.Scale}) "
+            + $"THEN {stored}{(column.Bits == 32 ? "::real" : "")}::float8 ELSE {value} END)";
+    }
+
     /// <summary>A float is written with its shortest digits, which another width reads as another number.</summary>
     private (Column, Column) Numbers(Column source, Column target, string stored)
     {
@@ -108,6 +120,8 @@ internal sealed class ConvertedSql(SqlDialect from, SqlDialect to)
         {
             ({ Kind: LogicalKind.Float, Bits: 32, Scale: null }, _) =>
                 (source, As(target, $"CAST({stored} AS {single})", number)),
+            ({ Kind: LogicalKind.Float }, { Kind: LogicalKind.Float, Scale: not null }) when from is PostgresDialect =>
+                (As(source, AsRounded($"{source.Expression}", target.Logical), number), target),
             (_, { Kind: LogicalKind.Float }) =>
                 (source with { Logical = number }, As(target, $"CAST({stored} AS {text})", number)),
             ({ Kind: LogicalKind.Integer }, { Kind: LogicalKind.Decimal }) =>

@@ -28,6 +28,9 @@ internal sealed class JdbcCutover(Database database, CutoverContext context) : I
         // What the pipeline's login cannot turn off. It is deactivated after the source's own triggers are gone.
         SuspensionOf(database, context),
 
+        // The events and jobs of an old database that the next step leaves on.
+        new JobStep(database, context),
+
         // All other objects.
         new ObjectStep(database, context, new StoredTexts(database, prefix: "")),
         new PostgresServerStep(database, context),

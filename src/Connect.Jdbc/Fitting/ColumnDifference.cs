@@ -20,7 +20,7 @@ internal sealed partial class ColumnDifference(
     /// <summary>Keeps the ids of added columns apart from the target's own.</summary>
     private const int FirstNewId = 100_000;
 
-    private readonly Conversions _conversions = new(creation.Product, creation.Table, dialect);
+    public required Conversions Conversions { get; init; }
 
     /// <inheritdoc cref="Migrating.FollowedTable.IsUsers"/>
     public bool IsUsers { get; init; }
@@ -32,7 +32,7 @@ internal sealed partial class ColumnDifference(
 
     /// <summary>Whether a column can stand for a wanted one. Between products, each value must then fit it.</summary>
     public bool Takes(ColumnDefinition present, ColumnDefinition goal) => IsTranslated
-        ? _conversions.OriginOf(creation.Table.Find(goal.Id) ?? goal, present).Conversion != Conversion.Impossible
+        ? Conversions.OriginOf(creation.Table.Find(goal.Id) ?? goal, present).Conversion != Conversion.Impossible
         : Holds(present, goal);
 
     /// <summary>Whether the user has made a column, and it can take the source's values only with another type.
@@ -163,8 +163,8 @@ internal sealed partial class ColumnDifference(
     {
         if (!IsTranslated)
             return (old.Type, old.Collation) != (source.Type, source.Collation);
-        var usual = new ColumnDefinition(old.Id, old.Name, _conversions.OriginOf(old, present).UsualType);
-        return usual.Type != _conversions.OriginOf(source, present).UsualType
+        var usual = new ColumnDefinition(old.Id, old.Name, Conversions.OriginOf(old, present).UsualType);
+        return usual.Type != Conversions.OriginOf(source, present).UsualType
             && present.BaseType is null && Holds(present, usual) && Holds(usual, present);
     }
 

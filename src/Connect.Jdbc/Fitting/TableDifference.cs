@@ -37,6 +37,7 @@ internal sealed class TableDifference
         {
             IsUsers = IsUsers,
             IsPrepared = former.IsPrepared,
+            Conversions = new(creation.Product, _source, dialect, table.WayBack),
         };
         Parts = new PartDifference(Wanted, former, table.IsTranslated) { Originals = _source.AllParts };
     }

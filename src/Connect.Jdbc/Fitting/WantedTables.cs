@@ -5,6 +5,7 @@ using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Journal;
+using Millrace.Pipelines.Definitions;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Fitting;
@@ -27,6 +28,9 @@ internal sealed record WantedTable(DescribedTable Described, TableName Name)
 
     /// <summary>Whether a table that the pipeline has no record of is one that the user has made.</summary>
     public bool MayBeUsers { get; init; }
+
+    /// <inheritdoc cref="JdbcSettings.WayBack"/>
+    public FormerTypes? WayBack { get; init; }
 
     public IReadOnlyList<string> Prerequisites => Definition switch
     {
@@ -92,6 +96,7 @@ internal sealed record WantedTables(List<WantedTable> All, List<Gap> Gaps, List<
             Original = originals[table.FullName],
             IsTranslated = translation is not null,
             MayBeUsers = !database.Settings.IsReleased,
+            WayBack = database.Settings.WayBack,
         });
         return new([.. all], translation?.Gaps ?? [], leftOut);
 

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
@@ -9,7 +10,9 @@ namespace Millrace.Connect.Jdbc.Mapping;
 
 /// <summary>Says which types of another product can take a column's values, as far as each value fits. Pure.</summary>
 /// <param name="product">The source's.</param>
-internal sealed partial class Conversions(string product, TableDefinition table, SqlDialect target)
+/// <param name="former">Set on a way back, whose target's columns take what the way there has made of theirs.</param>
+internal sealed partial class Conversions(
+    string product, TableDefinition table, SqlDialect target, FormerTypes? former = null)
 {
     public const int UuidChars = 36;
 
@@ -65,11 +68,12 @@ internal sealed partial class Conversions(string product, TableDefinition table,
         // The databases print such keys differently, so a comparison could not find their rows.
         var hidesKey = table.Key.Contains(column.Name)
             && conversion is Conversion.Json or Conversion.SetToArray or Conversion.Coordinates;
-        return new ColumnOrigin(column, usual)
+        var origin = new ColumnOrigin(column, usual)
         {
             Conversion = hidesKey ? Conversion.Impossible : conversion,
             Function = column.Cast is { Function: var function } && Suits(function, from, to) ? function : default,
         };
+        return former is null || to.Label == usual ? origin : Inverted(origin, from, to);
     }
 
     /// <inheritdoc cref="OriginOf(ColumnDefinition, DataType)"/>
@@ -111,6 +115,24 @@ internal sealed partial class Conversions(string product, TableDefinition table,
         (_, LogicalKind.Other or LogicalKind.String) when IsText(from) => Conversion.Plain,
         _ => Conversion.Impossible,
     };
+
+    /// <summary>A column of the usual type may be later than the cutover, so only other columns come here.</summary>
+    private ColumnOrigin Inverted(ColumnOrigin origin, DataType from, DataType to)
+    {
+        if (from is { Kind: LogicalKind.Decimal, Scale: TypeMapping.MaxScale }
+            && to is { Kind: LogicalKind.Decimal, Scale: null })
+            return origin with { Conversion = Conversion.Trimmed };
+        var schema = former?.Find($"{to}");
+        var isOnlyText = origin.Conversion == Conversion.Plain && from.Kind == LogicalKind.String
+            && (schema is not null || to.Subtype == "set");
+        if (origin.Conversion != Conversion.Impossible && !isOnlyText)
+            return origin;
+        var old = new ColumnDefinition(0, origin.Source.Name, $"{to}");
+        var there = new Conversions(target.Product, new("", "", [old], []), TypeMapping.DialectOf(product))
+            .OriginOf(old, from);
+        return there.Conversion == Conversion.Impossible ? origin
+            : origin with { Conversion = Conversion.Inverse, There = there, Former = schema };
+    }
 
     private bool Suits(CastFunction function, DataType from, DataType to) => function switch
     {

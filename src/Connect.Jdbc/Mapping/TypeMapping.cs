@@ -24,6 +24,9 @@ internal static partial class TypeMapping
     /// <summary>The characters of utf8mb4 that one of InnoDB's indexes holds.</summary>
     public const int MaxKeyLength = 768;
 
+    /// <summary>The most digits after the point that a decimal of MySQL has.</summary>
+    public const int MaxScale = 30;
+
     /// <summary>Longer ones would soon exceed the 65,535 bytes of a row in MySQL.</summary>
     private const int MaxVarchar = 255;
 
@@ -101,7 +104,7 @@ internal static partial class TypeMapping
     {
         var scale = Math.Max(type.Scale ?? 0, 0);
         var digits = Math.Max(type.Size - Math.Min(type.Scale ?? 0, 0) ?? int.MaxValue, scale);
-        return digits <= 65 && scale <= 30 ? new($"decimal({digits},{scale})", NotFinite)
+        return digits <= 65 && scale <= MaxScale ? new($"decimal({digits},{scale})", NotFinite)
             : new("decimal(65,30)", "NaN, infinite numbers, and more than 35 digits before or 30 after the point");
     }
 

@@ -17,10 +17,12 @@ internal static class EmptyEnums
     private const string Truncated = "1265", Deprecated = "1287";
 
     /// <summary>Divides a step into parts with the same empty columns; null if no row has one.</summary>
-    public static List<(Step Step, string[] Columns)>? Split(Step step)
+    /// <param name="isWayBack">Whether any text may have come from an enum.</param>
+    public static List<(Step Step, string[] Columns)>? Split(Step step, bool isWayBack)
     {
         List<int> enums = [.. Enumerable.Range(0, step.Columns.Count).Where(at =>
-            step.Columns[at].Logical.Subtype == "enum" && step.Layout.Fields[at].Type.Subtype == "Enum")];
+            step.Columns[at].Logical.Subtype == "enum"
+            && (isWayBack || step.Layout.Fields[at].Type.Subtype == "Enum"))];
         if (enums.Count == 0 || !step.Rows.Exists(row => enums.Exists(at => IsEmpty(row, at))))
             return null;
 

@@ -341,7 +341,8 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
 
     private async Task ExecuteAsync(Step step, CancellationToken cancellation)
     {
-        foreach (var (part, empty) in (Settings.IsPipeline ? EmptyEnums.Split(step) : null) ?? [(step, [])])
+        var parts = Settings.IsPipeline ? EmptyEnums.Split(step, isWayBack: Settings.WayBack is not null) : null;
+        foreach (var (part, empty) in parts ?? [(step, [])])
         {
             await SendAsync(part, request => empty.Length == 0 || step.Operation == Operation.DeleteOnce
                 ? ExecuteAsync(request, cancellation) : WriteEmptyEnumsAsync(request, empty, cancellation));

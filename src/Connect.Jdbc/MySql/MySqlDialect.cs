@@ -82,8 +82,8 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         "binary" => from.Kind == LogicalKind.Bytes && value.AsBytes.Length < to.Length ? Loss.Mismatch : Loss.None,
         "enum" => LossOfLabel(from.Text(value)!, to),
         "set" => from.Text(value)!.Split(',').Max(member => LossOfLabel(member, to)),
-        "float" when value.Kind == DataKind.Number && to.Scale is { } digits and <= 15
-            && (float)Math.Round(value.AsDouble, digits) == value.AsDouble => Loss.None, // as such a column stores it
+        "float" or "double" when value.Kind == DataKind.Number && Stored(value.AsDouble, to) == value.AsDouble =>
+            Loss.None,
         _ => Fit.Check(from, value, to with { Kind = LogicalKind.Decimal }),
     };
 
@@ -100,6 +100,7 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         LogicalKind.Geometry when Shapes.Parts(text) is var (srid, wkb) =>
             $"X'{BinaryPrimitives.ReverseEndianness(srid):X8}{wkb}'", // the stored form, which has no axis order
         LogicalKind.Vector => $"{(isMariaDb ? "VEC_FromText" : "STRING_TO_VECTOR")}({Literal(text)})",
+        LogicalKind.Json when column.Logical.Element is { } numbers => JsonNumbers.Constant(text, numbers, Literal),
         _ => Literal(text),
     };
 
@@ -219,6 +220,14 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         "vector" => new(LogicalKind.Vector) { Element = new(LogicalKind.Float) { Bits = 32 } },
         _ => new(LogicalKind.Other),
     };
+
+    /// <summary>float(m,d) and double(m,d) round the fraction alone, so the sum may not be the nearest float.</summary>
+    private static double Stored(double number, DataType to)
+    {
+        var (whole, unit) = (Math.Floor(number), (double)ExactNumber.PowerOfTen(to.Scale ?? 0));
+        var stored = whole + Math.Round((number - whole) * unit) / unit;
+        return to.Bits == 32 ? (float)stored : stored;
+    }
 
     /// <summary>MySQL takes a label in another case, or a label's number, for that label.</summary>
     private static Loss LossOfLabel(string text, DataType to)

@@ -26,6 +26,7 @@ internal static class ObjectRelease
         var editor = new ObjectEditor(database, new StepRunner(database, _ => { }, found: null, altered: null));
         foreach (var (kind, name, sql, session) in ledger.Restorations ?? [])
             await editor.TryAsync(new DatabaseObject(kind, name, "") { Session = session }, sql, cancellation);
+        await new StoppedJobs(store).RestoreAsync(editor, cancellation);
         var staysPassive = ledger.Withheld is { } withheld && NamesSwitch(withheld);
         return new([.. editor.Refusals.Values], ledger.Withheld) { StaysPassive = staysPassive };
     }

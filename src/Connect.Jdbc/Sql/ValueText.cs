@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
@@ -15,7 +14,7 @@ namespace Millrace.Connect.Jdbc.Sql;
 /// allowed.
 /// </summary>
 /// <param name="zone">The zone in which an instant is written to a column without one.</param>
-internal sealed partial class ValueText(SqlDialect dialect, TimeZoneInfo zone, Loss allowed)
+internal sealed class ValueText(SqlDialect dialect, TimeZoneInfo zone, Loss allowed)
 {
     public string? Of(Schema schema, Value value, DataType to)
     {
@@ -165,31 +164,13 @@ internal sealed partial class ValueText(SqlDialect dialect, TimeZoneInfo zone, L
             Fit.Require(from, value, to, allowed);
         else if (to.Kind == LogicalKind.String && text.Length > to.Length)
             Require(from, to, Fit.Check(DataType.Of(null), Value.Of(dialect.Adjust(to, text)), to));
-        else if (to is { Kind: LogicalKind.Json, Element: { } number } && LongNumber().IsMatch(text))
-            Require(from, to, LossOfNumbers(text, number));
+        else if (to is { Kind: LogicalKind.Json, Element: { } number })
+            Require(from, to, JsonNumbers.LossOf(text, number));
         else if (to is { Kind: not (LogicalKind.Json or LogicalKind.Array), Element: { } element }
             && value.Kind == DataKind.Array && (from.Kind != LogicalKind.Vector || element.Bits < 32))
             foreach (var item in value.Items)
                 Require(from, to, Fit.Check(DataType.Of(schema.Items), item, element));
         return text;
-    }
-
-    /// <summary>Whole numbers of 64 bits are stored as they are, and all others in the given type.</summary>
-    private static Loss LossOfNumbers(string json, DataType to)
-    {
-        var loss = Loss.None;
-        var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(json), new JsonReaderOptions { MaxDepth = 1000 });
-        while (reader.Read())
-        {
-            if (reader.TokenType != JsonTokenType.Number || reader.TryGetInt64(out _) || reader.TryGetUInt64(out _))
-                continue;
-            loss |= Fit.Check(DataType.Of(null), Value.OfJson(reader.ValueSpan.ToArray()), to);
-
-            // MySQL rounds once for each whole digit beyond 64 bits, even where a double would hold the number.
-            if (reader.ValueSpan.IndexOfAny(".eE"u8) is < 0 or > 20)
-                loss |= Loss.Rounding;
-        }
-        return loss;
     }
 
     private static bool IsJson(Value text)
@@ -227,8 +208,4 @@ internal sealed partial class ValueText(SqlDialect dialect, TimeZoneInfo zone, L
             LogicalKind.Duration => new DataType(LogicalKind.Interval) { HasInfinity = true },
             var kind => new DataType(kind) { HasInfinity = true },
         })!);
-
-    /// <summary>Finds each number that a double may not hold.</summary>
-    [GeneratedRegex("[0-9.]{16}|[0-9][eE][+-]?[0-9]{3}")]
-    private static partial Regex LongNumber();
 }

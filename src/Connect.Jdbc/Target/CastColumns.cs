@@ -5,6 +5,7 @@ using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
 using Millrace.Schemas.Tables;
@@ -55,11 +56,18 @@ internal sealed class CastColumns(Database database)
                 Columns = [.. table.Columns.Select(it => it with { IsUsers = prepared.Find(it.Name) is not null })],
                 Fields = fields?.ToHashSet(),
             };
-        if (SourceOf(database) is not { } product || await FindAsync([table.Name], cancellation) is not [{ } known])
-            return table;
-        var conversions = new Conversions(product, known.Source, database.Dialect);
+        return SourceOf(database) is { } product && await FindAsync([table.Name], cancellation) is [{ } known]
+            ? WithOrigins(table, product, known) : table;
+    }
+
+    /// <inheritdoc cref="WithOriginsAsync"/>
+    public Table WithOrigins(Table table, string product, FollowedTable known)
+    {
+        var wayBack = database.Settings.WayBack;
+        var conversions = new Conversions(product, known.Source, database.Dialect, wayBack);
         var columns = table.Columns.Select(it => known.Source.Find(it.Name) is not { } source ? it : it with
         {
+            Logical = wayBack is null ? it.Logical : JsonNumbers.WithDecimals(it.Logical),
             Origin = conversions.OriginOf(source, it.Logical),
             KeepsType = it.KeepsType || known.IsUsers || source.Cast?.Type is not null,
         });

@@ -14,7 +14,13 @@ using Millrace.Schemas.Types;
 namespace Millrace.Connect.Jdbc.Target;
 
 /// <param name="Mapped">Null within one product.</param>
-internal sealed record PairedColumn(Column Source, Column Target, MappedType? Mapped);
+internal sealed record PairedColumn(Column Source, Column Target, MappedType? Mapped)
+{
+    /// <summary>Whether the source's column has been made from the target's, whose type then decides.</summary>
+    public bool IsInverse { get; init; }
+
+    public ValueForm FormAs(bool isKey) => CheckedTable.FormOf(IsInverse ? Target : Source, Mapped is not null, isKey);
+}
 
 /// <summary>A table whose rows reach the target as the source has them, column for column.</summary>
 /// <param name="Columns">The written columns, of which the first <paramref name="Keys"/> are the key.</param>
@@ -61,16 +67,30 @@ internal sealed record PairedTable(
         var source = mapped is null && HasType(stored, defined) ? stored : ColumnOf(defined, DialectOf(creation));
         if (mapped is null)
             return new PairedColumn(source, stored, mapped);
-        var origin = new Conversions(creation.Product, creation.Table, target.Dialect)
+        var origin = new Conversions(creation.Product, creation.Table, target.Dialect, target.Settings.WayBack)
             .OriginOf(defined with { Cast = target.Settings.Casts.Of(creation.Table, defined) }, stored.Logical);
-        (source, stored) = new ConvertedSql(DialectOf(creation), target.Dialect)
-            .Of(source, stored, origin, creation.Table.Key.Contains(defined.Name));
-        var isComparable = origin.IsConverted || (mapped.IsComparable && origin.Conversion != Conversion.Spatial);
-        return new PairedColumn(source, stored, mapped with { IsComparable = isComparable });
+        var (own, other, isKey) = (DialectOf(creation), target.Dialect, creation.Table.Key.Contains(defined.Name));
+        var sql = new ConvertedSql(own, other);
+        if (origin.There is not { } there)
+        {
+            (source, stored) = sql.Of(source, stored, origin, isKey);
+            return new PairedColumn(source, stored, Judged(mapped, origin));
+        }
+
+        // A way back compares as the way there did, which shows whether it is the inverse.
+        source = source with { Expression = sql.ValueOf(source, origin.Function) };
+        (stored, source) = new ConvertedSql(other, own).Of(stored, source, there, isKey);
+        var first = TypeMapping.Of(other.Product, there.Source.Type, own) ?? mapped;
+        return new PairedColumn(source, stored, Judged(first, there)) { IsInverse = true };
     }
 
     public static bool IsAltered(Field field) =>
         field.Schema.Parameters?.Any(parameter => parameter.Key is "masked" or "truncateLength") == true;
+
+    private static MappedType Judged(MappedType mapped, ColumnOrigin origin) => mapped with
+    {
+        IsComparable = origin.IsConverted || (mapped.IsComparable && origin.Conversion != Conversion.Spatial),
+    };
 
     private static bool IsOrdered(Column column) => column.Logical is { IsNumeric: true } or { IsTemporal: true };
 

@@ -17,7 +17,7 @@ internal sealed class RangeComparison(PairedTable table, CopyOrder order, Loader
 
     private readonly CheckedTable _source = new(CheckedDatabase.Of(order.View, table.SourceDialect),
         new TableName(table.Original.Names.Schema, table.Original.Names.Name),
-        [.. table.Columns.Select((column, i) => (column.Source, FormOf(column, isKey: i < table.Keys)))], table.Keys)
+        [.. table.Columns.Select((column, i) => (column.Source, column.FormAs(isKey: i < table.Keys)))], table.Keys)
     {
         HasChildren = table.SourceHasChildren,
         Filter = order.Filters.GetValueOrDefault(table.Original.Names.FullName),
@@ -41,9 +41,6 @@ internal sealed class RangeComparison(PairedTable table, CopyOrder order, Loader
         return _isUnusable ? null : [.. _differing];
     }
 
-    private static ValueForm FormOf(PairedColumn column, bool isKey) =>
-        CheckedTable.FormOf(column.Source, isMapped: column.Mapped is not null, isKey);
-
     private async Task<List<KeyRange>> RangesAsync(CancellationToken cancellation)
     {
         if (table.Keys == 0)
@@ -64,7 +61,7 @@ internal sealed class RangeComparison(PairedTable table, CopyOrder order, Loader
     {
         if (_isUnusable)
             return;
-        var columns = table.Columns.Select((column, i) => (column.Target, FormOf(column, isKey: i < table.Keys)));
+        var columns = table.Columns.Select((column, i) => (column.Target, column.FormAs(isKey: i < table.Keys)));
         var target = new CheckedTable(CheckedDatabase.Of(database), table.Copy.Name, [.. columns], table.Keys)
         {
             HasChildren = table.Copy.HasChildren,

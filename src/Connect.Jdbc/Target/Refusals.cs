@@ -20,9 +20,14 @@ namespace Millrace.Connect.Jdbc.Target;
 internal sealed class Refusals(Database database, bool isCopying)
 {
     private const int MaxShownChars = 500;
-    private const string ChangeEither = "change the table in the target or the row in the source";
 
     private string Pipeline => database.Settings.Connector;
+
+    /// <summary>The old database must stay as its application needs it, so a way back advises no other type.</summary>
+    private bool IsWayBack => database.Settings.WayBack is not null;
+
+    private string Correction => IsWayBack ? "correct the row in the new database"
+        : "change the table in the target or the row in the source";
 
     /// <summary>No transaction may be open.</summary>
     public async Task<TableRefusedException> OfAsync(
@@ -42,25 +47,26 @@ internal sealed class Refusals(Database database, bool isCopying)
                 Remedy = "shorten the value in the source and resync the table, or run " + Remedy.Alter(
                     Pipeline, "--exclude-columns", CommandOption.PatternOf($"{table.Name}.{column}")),
             };
-        if (drift is null && await CastAsync(table, record, column, refusal, cancellation) is { } option)
+        if (drift is null && !IsWayBack
+            && await CastAsync(table, record, column, refusal, cancellation) is { } option)
             return new(table.FullName, problem, refusal)
             { Remedy = "run " + Remedy.Command(RemedyCommand.Alter, Pipeline, option) };
         var needsOnlyCopy = !isCopying && (drift is not null || failure is { ViolatesUniqueKey: true });
-        return new(table.FullName, problem, refusal) { Remedy = needsOnlyCopy ? null : ThenCopy(ChangeEither, table) };
+        return new(table.FullName, problem, refusal) { Remedy = needsOnlyCopy ? null : ThenCopy(Correction, table) };
     }
 
     public TableRefusedException Of(JournalTable table, RecordFailure failure) =>
         Of(table, PayloadOf(failure.Raw.Key), failure.Field, failure.Reason, failure.Error);
 
     public TableRefusedException Of(JournalTable table, string? key, string? column, string reason, Exception cause) =>
-        new(table.FullName, Problem(table, key, column, reason), cause) { Remedy = ThenCopy(ChangeEither, table) };
+        new(table.FullName, Problem(table, key, column, reason), cause) { Remedy = ThenCopy(Correction, table) };
 
     /// <summary>For a refusal whose row is unknown.</summary>
     public Exception OfBatch(IReadOnlyList<JournalTable> tables, ConnectorException error) => tables is [var only]
         ? Of(only, key: null, column: null, error.Problem, error)
         : new ConnectorException(
             $"the target refuses a row of {string.Join(" or ", tables.Select(it => it.FullName))}: {error.Problem}",
-            $"{ChangeEither}, and run " + Remedy.Resync(Pipeline), error);
+            $"{Correction}, and run " + Remedy.Resync(Pipeline), error);
 
     private static string Problem(JournalTable table, string? key, string? column, string reason) =>
         $"the target refuses {(key is null ? "a row" : $"the row with key {Shortened(key)}")} of table {table.FullName}"
@@ -68,7 +74,7 @@ internal sealed class Refusals(Database database, bool isCopying)
 
     private static string Shortened(string text) => text.Length > MaxShownChars ? text[..MaxShownChars] + "..." : text;
 
-    private static string? KeyOf(SinkRecord record) => record.Key.Struct is not { Schema.Fields: { } fields } key
+    public static string? KeyOf(SinkRecord record) => record.Key.Struct is not { Schema.Fields: { } fields } key
         ? record.Key.Text
         : string.Join(", ", fields.Select(field => $"{field.Name}="
             + (RecordField.VerbatimOf(record, field.Name)?.Verbatim ?? Logical.Text(field.Schema, key[field.Name]))));

@@ -1,3 +1,4 @@
+using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Values;
@@ -10,6 +11,14 @@ internal sealed record ColumnOrigin(ColumnDefinition Source, string UsualType)
 
     /// <summary>The function of the column's rule, if it suits both types.</summary>
     public CastFunction Function { get; init; }
+
+    /// <summary>For <see cref="Conversion.Inverse"/>: how the values have come from this column to the source's.
+    /// </summary>
+    public ColumnOrigin? There { get; init; }
+
+    /// <summary>For <see cref="Conversion.Inverse"/>: the schema that they had then, if it is needed to read them.
+    /// </summary>
+    public Schema? Former { get; init; }
 
     /// <summary>Whether the target may have a value in another form than its event has.</summary>
     public bool IsConverted => Function != CastFunction.None
@@ -48,4 +57,10 @@ internal enum Conversion
 
     /// <summary>Between the geometries of MySQL and PostGIS.</summary>
     Spatial,
+
+    /// <summary>On a way back: from the form that the way there has given a value, such as JSON for an array.</summary>
+    Inverse,
+
+    /// <summary>On a way back: to a decimal without a scale, less the zeros that the way there has added.</summary>
+    Trimmed,
 }

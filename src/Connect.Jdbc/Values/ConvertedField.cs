@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using System.Text.Unicode;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Rules.Casts.Syntax;
@@ -16,14 +17,21 @@ internal sealed class ConvertedField(RecordField original, Column column, Column
 
     private readonly DataType _from = original.Schema.Logical;
 
+    /// <summary>Set if an old column needs the values in another form.</summary>
+    private FormerValues? Former { get; init; }
+
     /// <summary>Returns the field with the values that a column is to get.</summary>
-    public static RecordField Of(RecordField field, Column column)
+    public static RecordField Of(RecordField field, Column column, TextOf textOf)
     {
         if (column.Origin is not { IsConverted: true } origin)
             return field;
-        var converted = field with { Read = new ConvertedField(field, column, origin).Read };
-        var schema = column.Kind == LogicalKind.Bytes ? Schema.Bytes : Schema.String;
-        return ChangesForm(origin.Conversion) ? converted with { Schema = schema, RowIndex = null } : converted;
+        var former = origin.Conversion == Conversion.Inverse
+            && new FormerValues(field.Schema.Logical, column.Logical, origin.Former, textOf)
+                is { AreConverted: true } values ? values : null;
+        var converted = field with { Read = new ConvertedField(field, column, origin) { Former = former }.Read };
+        var schema = former?.Schema ?? (column.Kind == LogicalKind.Bytes ? Schema.Bytes : Schema.String);
+        return former is not null || ChangesForm(origin.Conversion)
+            ? converted with { Schema = schema, RowIndex = null } : converted;
     }
 
     /// <summary>Whether a function changes a value that is neither null nor unchanged.</summary>
@@ -31,7 +39,7 @@ internal sealed class ConvertedField(RecordField original, Column column, Column
         CastFunctions.Apply(function, type, value) != value;
 
     private static bool ChangesForm(Conversion conversion) => conversion is Conversion.TimeToText
-        or Conversion.Uuid or Conversion.Utf8 or Conversion.SetToArray or Conversion.Coordinates;
+        or Conversion.Uuid or Conversion.Utf8 or Conversion.SetToArray or Conversion.Coordinates or Conversion.Trimmed;
 
     private Value Read(SinkRecord record)
     {
@@ -43,7 +51,7 @@ internal sealed class ConvertedField(RecordField original, Column column, Column
             value = CastFunctions.Apply(origin.Function, _from, value);
             return value.IsNull ? value : Convert(value);
         }
-        catch (FormatException e)
+        catch (Exception e) when (e is FormatException or OverflowException or JsonException)
         {
             throw new SinkRecordException(e.Message, original.Name, record, e);
         }
@@ -61,15 +69,16 @@ internal sealed class ConvertedField(RecordField original, Column column, Column
         Conversion.SetToArray => Value.Of(
             value.Utf8.IsEmpty ? "{}" : $"{{{string.Join(',', $"{value}".Split(',').Select(Literals.Quoted))}}}"),
         Conversion.Coordinates => Value.Of(Shapes.Coordinates(value.Struct, column.Type) ?? throw Mismatch()),
-        _ => value,
+        Conversion.Trimmed => Value.Of(Trimmed(_from.ReadNumber(value).ToString())),
+        _ => Former?.Of(value) ?? value,
     };
 
+    private static string Trimmed(string text) =>
+        text.Contains('.', StringComparison.Ordinal) ? text.TrimEnd('0').TrimEnd('.') : text;
+
     /// <summary>A time as both databases print it in UTC, without the zeros that end its fraction.</summary>
-    private string TimeText(Value value)
-    {
-        var text = value.Verbatim ?? _from.ReadTemporal(value).ToString().Replace('T', ' ').TrimEnd('Z');
-        return text.Contains('.', StringComparison.Ordinal) ? text.TrimEnd('0').TrimEnd('.') : text;
-    }
+    private string TimeText(Value value) =>
+        Trimmed(value.Verbatim ?? _from.ReadTemporal(value).ToString().Replace('T', ' ').TrimEnd('Z'));
 
     private Guid UuidOf(Value value)
     {

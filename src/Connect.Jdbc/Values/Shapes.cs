@@ -39,6 +39,12 @@ internal static class Shapes
         _ => null,
     };
 
+    /// <summary>False for a point whose x and y contradict its well-known binary, or that lacks it.</summary>
+    public static bool HasOwnCoordinates(Struct? shape) => shape is null || shape.Schema.IndexOf("x") < 0
+        || (Wkb(shape) is [1, 1, 0, 0, 0, .. { Length: 16 } xy]
+            && BinaryPrimitives.ReadDoubleLittleEndian(xy) == shape["x"].AsDouble
+            && BinaryPrimitives.ReadDoubleLittleEndian(xy.AsSpan(sizeof(double))) == shape["y"].AsDouble);
+
     /// <summary>Splits the text for a spatial column.</summary>
     public static (int Srid, string Wkb) Parts(string text) =>
         TryParts(text) ?? throw new FormatException("the value is not one of Debezium's geometries");

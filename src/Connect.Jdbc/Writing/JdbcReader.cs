@@ -9,6 +9,7 @@ using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Stored;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Writing;
 
@@ -284,10 +285,11 @@ internal sealed class JdbcReader(Database database) : IRowRemover, IRowScanner, 
         foreach (var (i, field) in row.Layout.Fields.Index())
         {
             // A pipeline's checksums compare the columns that it converts.
-            if (row.Layout.Columns[i].Origin is { IsConverted: true })
+            var origin = row.Layout.Columns[i].Origin;
+            if (origin is { IsConverted: true } and not { There.IsConverted: false, Function: CastFunction.None })
                 fields[field.Name] = StoredValue.NotWritten;
             else if (texts[i] is { } text)
-                fields[field.Name] = columns[i].Read(text) with { Zone = _settings.Zone };
+                fields[field.Name] = columns[i].Read(text) with { Zone = _settings.Zone, Former = origin?.Former };
         }
         fields[ISinkReader.RowKey] =
             StoredValue.Of(Value.Of(string.Join(", ", texts.Where((_, i) => row.Layout.Fields[i].IsKey))));

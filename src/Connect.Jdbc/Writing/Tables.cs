@@ -216,7 +216,7 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         if (_layouts.Count > MaxCached)
             _layouts.Clear();
         Column[] columns = [.. written.Select(b => b.Column!)];
-        RecordField[] converted = [.. written.Select(b => b.Field).Zip(columns, ConvertedField.Of)];
+        RecordField[] converted = [.. written.Select(b => ConvertedField.Of(b.Field, b.Column!, Text.Of))];
         return _layouts[shape] = new Layout(table!, converted, columns, Text)
         {
             Untyped = [.. bound.Where(b => b.Column is null).Select(b => b.Field)],

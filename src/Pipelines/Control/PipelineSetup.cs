@@ -42,6 +42,9 @@ internal sealed partial class PipelineSetup(
     /// <summary>Whether a cutover gives the pipeline its position, and starts it then.</summary>
     public bool IsWayBack { get; init; }
 
+    /// <inheritdoc cref="PipelineDefinition.FormerSchemas"/>
+    public IReadOnlyDictionary<string, string>? FormerSchemas { get; init; }
+
     /// <summary>What the user has given, if the request also has the lists that the target remembers.</summary>
     private PipelineRequest Given { get => field ?? request; init; }
 
@@ -82,7 +85,7 @@ internal sealed partial class PipelineSetup(
         var writesOnRequest = server.OfObject(full.Compatibility).WritesTopicsOnRequest;
         if (Pair.IsStream || (writesOnRequest && TopicOptions.AreRequestedBy(request)))
             full = full with { Events = TopicOptions.EventsFor(request, isOfSql: false) };
-        return new(connectors, full, cancellation) { IsWayBack = IsWayBack };
+        return new(connectors, full, cancellation) { IsWayBack = IsWayBack, FormerSchemas = FormerSchemas };
     }
 
     private async Task<PipelinePlan> CreateAsync(bool isDryRun)
@@ -300,7 +303,8 @@ internal sealed partial class PipelineSetup(
 
     private async Task<PipelineDefinition> DefineAsync(ConnectorConfig capture) => new PipelineDefinition(
         KnownDatabase.Of(_source) with { Identity = await Identities.OfAsync(capture) },
-        KnownDatabase.Of(_target) with { Identity = await Identities.OfAsync(capture.Name, _target) }).With(request);
+        KnownDatabase.Of(_target) with { Identity = await Identities.OfAsync(capture.Name, _target) })
+    { FormerSchemas = FormerSchemas }.With(request);
 
     private async Task<(SchemaPlan Schema, Checkpoint? Checkpoint)> PlanTargetAsync(
         Dictionary<string, string> sink, ConnectorConfig capture, List<SurveyedTable> tables)

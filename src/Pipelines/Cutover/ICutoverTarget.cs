@@ -1,4 +1,5 @@
 using Millrace.Base.Config;
+using Millrace.Connect;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Targets;
@@ -10,6 +11,10 @@ internal interface ICutoverTarget
 {
     /// <summary>Connects. The session is not the pipeline's, and does not fence it.</summary>
     Task<ICutoverSession> OpenCutoverAsync(CutoverContext context, CancellationToken cancellation);
+
+    /// <summary>Converts the first rows of each table without writing them, and names the values that fail.</summary>
+    Task<List<Finding>> TryRowsAsync(TargetContext context, ICopySource source, CancellationToken cancellation) =>
+        Task.FromResult(new List<Finding>());
 
     /// <summary>Returns null if the product cannot show who writes its tables.</summary>
     ITargetWatch? NewWatch(TargetContext context, IReadOnlyList<JournalTable> tables) => null;

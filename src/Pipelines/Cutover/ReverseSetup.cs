@@ -20,9 +20,14 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
     private const string Suffix = "-back";
     private const int MaxStemLength = 35;
 
+    /// <summary>The pipeline still follows the old database, and would undo a correction in the new one.</summary>
+    private const string CorrectValues =
+        "correct those values in the old database, from which the new one gets them, or remove --reverse";
+
     private readonly IConnectors _connectors = pipeline.Connectors;
     private readonly StoredPipeline _stored = pipeline.Stored;
     private string? _created;
+    private Dictionary<string, string>? _formerSchemas;
 
     /// <summary>Returns the opposite pipeline's name.</summary>
     public async Task<string> RunAsync(CancellationToken cancellation)
@@ -44,6 +49,7 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
         await opposite.WriteMarkAsync(standby, cancellation);
         await opposite.PauseAsync();
         await opposite.CapturedAsync(cancellation);
+        await TryRowsAsync(opposite, cancellation);
         return name;
     }
 
@@ -76,6 +82,20 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
             report.Add($"warning: the given URLs have no effect: pipeline {opposite.Name} keeps its logins");
     }
 
+    /// <summary>The new database's rows have all come from the old one, so each must be able to return.</summary>
+    private async Task TryRowsAsync(OpenPipeline opposite, CancellationToken cancellation)
+    {
+        if (opposite.Sink is not ICutoverTarget old)
+            return;
+        var found = await old.TryRowsAsync(opposite.Context, opposite.Source, cancellation);
+        if (found.FindAll(it => it.Severity != Severity.Hint) is [_, ..] errors)
+            throw Impossible(errors.Select(error => $"{error.Problem}\n  Fix: {CorrectValues}"));
+        report.Add(found.Select(hint => $"note: {hint.Problem}"));
+        if (_stored.Definition.Cast.Count > 0)
+            report.Add("note: what a --cast has changed in a value, such as a zero date, is not undone on the way "
+                + $"back. 'millrace verify {opposite.Name}' names such rows");
+    }
+
     /// <summary>The source's tables by their names in the target.</summary>
     private async Task<Dictionary<string, JournalTable>> PlacesAsync(CancellationToken cancellation) =>
         (await new SourceSurvey(_connectors.Plugins, pipeline.Context.Capture).NamesAsync(cancellation)).ToDictionary(
@@ -85,6 +105,8 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
     private async Task<string> CreateAsync(CancellationToken cancellation)
     {
         var (wanted, places) = (Request(), await PlacesAsync(cancellation));
+        if (_stored.Pair is { HasDefinitions: true } pair && pair.Source.Name != pair.Target.Name)
+            _formerSchemas = FormerTypes.SchemasOf(await pipeline.Source.DescribeAsync(cancellation));
         var plan = await SetUpAsync(wanted, isDryRun: true, cancellation);
 
         // The new database may have tables of its own, which nothing has compared with the old one.
@@ -114,11 +136,7 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
         if (plan.Findings.Where(finding => finding.IsError).ToList() is [_, ..] errors)
             throw Impossible(errors.Select(error => $"{error.Problem}\n  Fix: {FixOf(error)}"));
 
-        // A cutover takes no cast rules for the way back.
-        static string FixOf(PipelineFinding error) =>
-            error.Name != "values_refused" ? error.Fix
-            : "correct those values in the new database, alter the old one's columns so that they take them, or "
-            + "remove --reverse";
+        static string FixOf(PipelineFinding error) => error.Name == "values_refused" ? CorrectValues : error.Fix;
     }
 
     private static PipelineException Impossible(params IEnumerable<string> reasons)
@@ -136,7 +154,11 @@ internal sealed class ReverseSetup(OpenPipeline pipeline, CutoverRequest request
     {
         try
         {
-            return await new PipelineSetup(_connectors, wanted, cancellation) { IsWayBack = true }.RunAsync(isDryRun);
+            return await new PipelineSetup(_connectors, wanted, cancellation)
+            {
+                IsWayBack = true,
+                FormerSchemas = _formerSchemas,
+            }.RunAsync(isDryRun);
         }
         catch (Exception refused) when (isDryRun && refused is ConnectorException or IOException)
         {

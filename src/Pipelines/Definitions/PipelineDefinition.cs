@@ -41,6 +41,9 @@ internal sealed record PipelineDefinition(KnownDatabase Source, KnownDatabase Ta
     /// </summary>
     public IReadOnlyDictionary<string, string[]>? DecidedColumns { get; init; }
 
+    /// <summary>Set for a way back between two products. See <see cref="FormerTypes"/>.</summary>
+    public IReadOnlyDictionary<string, string>? FormerSchemas { get; init; }
+
     public static ImmutableDictionary<string, TableRule> RulesOf(IReadOnlyDictionary<string, string> sink) =>
         sink.TryGetValue(Property, out var json) ? Parse(json).Rules : [];
 

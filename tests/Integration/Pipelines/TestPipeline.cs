@@ -10,6 +10,8 @@ internal sealed class TestPipeline(MillraceServer server, string name, TestDatab
 {
     private readonly HttpClient _http = new() { BaseAddress = new Uri($"http://{server.Http}") };
 
+    public string Name => name;
+
     public TestDatabase Source => source;
 
     public TestDatabase Target => target;

@@ -1,5 +1,6 @@
 using System.Numerics;
 using System.Text.Json;
+using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 
@@ -19,6 +20,13 @@ internal static class StoredEquality
             return value.IsNull && stored.Value.IsNull;
         try
         {
+            if (stored.Former is { } former && value.Kind == DataKind.String
+                && DataType.Of(schema) is { Kind: LogicalKind.String or LogicalKind.Json } column)
+            {
+                if (TranslatedText.IsLiteral(former, column))
+                    return StoredShapes.AreEqualLiterals(value.Text!, stored.Text);
+                (schema, value) = TranslatedText.Read(former, value);
+            }
             if (value.Verbatim is not { } text)
                 return AreEqualValues(schema, value, stored);
 

@@ -29,10 +29,13 @@ internal static partial class StoredShapes
         var wkb = Plain(shape["wkb"].AsBytes.ToArray(), shape["srid"].IsNull ? 0 : shape["srid"].AsInt64);
         if (stored.Value.Kind == DataKind.Bytes)
             return wkb == Plain(stored.Value.AsBytes.ToArray(), 0);
-        return wkb == (stored.Text.Split('=', ';') is ["SRID", var srid, var digits]
-            ? Plain(Convert.FromHexString(digits), long.Parse(srid, CultureInfo.InvariantCulture))
-            : Plain(Convert.FromHexString(stored.Text), 0));
+        return wkb == Plain(stored.Text);
     }
+
+    /// <summary>Compares two texts of one type. Of the brackets, only those of an open path have a meaning.</summary>
+    public static bool AreEqualLiterals(string text, string stored) => stored is ['(' or '[' or '{' or '<', ..]
+        ? NumbersOf(text).SequenceEqual(NumbersOf(stored)) && text.StartsWith('[') == stored.StartsWith('[')
+        : Plain(text) == Plain(stored);
 
     /// <param name="stored">As pgvector prints it: {index:value,...}/dimensions.</param>
     public static bool AreEqualVectors(Struct sparse, StoredValue stored) => sparse["vector"].Entries
@@ -68,6 +71,10 @@ internal static partial class StoredShapes
         return [.. wkb[(wkb.Length % PointBytes)..].Chunk(sizeof(double))
             .Select(bytes => BinaryPrimitives.ReadDoubleLittleEndian(bytes))];
     }
+
+    private static (string Wkb, long Srid) Plain(string text) => text.Split('=', ';') is ["SRID", var srid, var digits]
+        ? Plain(Convert.FromHexString(digits), long.Parse(srid, CultureInfo.InvariantCulture))
+        : Plain(Convert.FromHexString(text), 0);
 
     /// <summary>The well-known binary in hexadecimal, apart from the reference system that it may contain.</summary>
     private static (string Wkb, long Srid) Plain(byte[] wkb, long srid)

@@ -18,6 +18,9 @@ public sealed record StoredValue(DataType Type, Value Value)
     /// <summary>The zone of a timestamp without an offset that stands for an instant.</summary>
     public TimeZoneInfo Zone { get; init; } = TimeZoneInfo.Utc;
 
+    /// <summary>In an old database: the schema of this value, for which a record may have only text or JSON.</summary>
+    internal Schema? Former { get; init; }
+
     /// <summary>The value's text. A store without types, such as Redis, returns text as bytes.</summary>
     internal string Text => Value.Kind == DataKind.Bytes ? Encoding.UTF8.GetString(Value.AsBytes.Span) : Value.Text!;
 
