@@ -30,6 +30,10 @@ public sealed partial record Compatibility
     /// </summary>
     public bool RefusesLeaks => IsAtLeast(Release.V07);
 
+    /// <summary>Whether a store's table is refused to a second pipeline even if it could share it with its owner.
+    /// </summary>
+    public bool RefusesSecondWriter => IsAtLeast(Release.V07);
+
     /// <summary>Whether a table with a pseudonym withholds its new columns until the user decides.</summary>
     public bool WithholdsNewColumns => IsAtLeast(Release.V07);
 

@@ -71,17 +71,9 @@ internal sealed class OtherOwners(Database database, ConnectorConfig sink, Sourc
     {
         if (OwnerOf(RuleOf(table)) is not { } owner)
             return null;
-        const int MaxNameLength = 63;
-        var ownName = $"{sink.Name}_{table.Name}".Select(c => char.IsAsciiLetterOrDigit(c) ? c : '_');
-        var rename = new CommandOption("--rename",
-            $"{CommandOption.PatternOf($"{table.Schema}.{table.Name}")}={string.Concat(ownName.Take(MaxNameLength))}");
-        return new Finding("table_owned",
-            $"the target's table {_names.NameOf(table)} belongs to pipeline {owner.Pipeline}"
-                + (owner.Source is { Length: > 0 } ? $", which copies {owner.Source}" : ""),
-            (exists ? "run " + Remedy.Command(RemedyCommand.Alter, sink.Name, rename) : $"give {rename}")
-                + " for a table of its own, leave the table out with --exclude, or use another database. To take the "
-                + $"table over, delete pipeline {owner.Pipeline}. If that is gone or has another target, run in this "
-                + $"target: DELETE FROM {owner.Store} WHERE pipeline = {database.Dialect.Literal(owner.Pipeline)};");
+        var removal = $"DELETE FROM {owner.Store} WHERE pipeline = {database.Dialect.Literal(owner.Pipeline)};";
+        return new TableOwner($"{_names.NameOf(table)}", owner.Pipeline, owner.Source, $"run in this target: {removal}")
+            .RefusalOf(table, sink.Name, exists);
     }
 
     private TableRule RuleOf(JournalTable table) =>
