@@ -7,12 +7,13 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Selftests;
+using Millrace.Pipelines.Sinks;
 using static Millrace.Connect.ClickHouse.Config.ClickHouseProperties;
 
 namespace Millrace.Connect.ClickHouse;
 
 /// <summary>The sink for ClickHouse, through its HTTP interface.</summary>
-public sealed partial class ClickHouseSink : ISink, IScratchTarget
+public sealed partial class ClickHouseSink : ISink, IScratchTarget, IClaimingSink
 {
     public IEnumerable<ConfigDefinition> Properties => All;
 
@@ -72,6 +73,8 @@ public sealed partial class ClickHouseSink : ISink, IScratchTarget
         var offsets = session.Qualified(new OffsetTable(session).Name);
         await session.RunAsync($"DROP TABLE IF EXISTS {offsets}", cancellation);
     }
+
+    IClaimStore IClaimingSink.ClaimsOf(ConnectorConfig config) => new ClaimRows(new Session(config));
 
     public Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
         Task.FromResult<ISinkReader?>(IsKeyed(config) ? new ClickHouseReader(new Session(config)) : null);

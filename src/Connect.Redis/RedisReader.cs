@@ -38,22 +38,22 @@ internal sealed class RedisReader(RedisConnection redis) : IRowRemover
         }
     }
 
-    /// <summary>The keys that match a pattern, without the sinks' offsets. A key may come twice.</summary>
-    public static async IAsyncEnumerable<RedisKey> KeysAsync(
+    /// <summary>The keys that match a pattern. A key may come twice.</summary>
+    public static async IAsyncEnumerable<RedisKey> ScanAsync(
         RedisConnection redis, string pattern, [EnumeratorCancellation] CancellationToken cancellation)
     {
         foreach (var server in redis.Primaries)
         {
             await foreach (var key in server.KeysAsync(redis.Settings.Database, pattern, pageSize: 1000)
                 .WithCancellation(cancellation))
-            {
-                var name = key.ToString();
-                if (!name.AsSpan(name.StartsWith('{') ? name.IndexOf('}', StringComparison.Ordinal) + 1 : 0)
-                    .StartsWith(RedisConnection.OffsetsPrefix, StringComparison.Ordinal))
-                    yield return key;
-            }
+                yield return key;
         }
     }
+
+    /// <summary>The same without the sinks' offsets.</summary>
+    public static IAsyncEnumerable<RedisKey> KeysAsync(
+        RedisConnection redis, string pattern, CancellationToken cancellation) =>
+        ScanAsync(redis, pattern, cancellation).Where(key => !IsOfOffsets(key.ToString()));
 
     public Value KeyOf(SinkRecord record)
     {
@@ -96,6 +96,10 @@ internal sealed class RedisReader(RedisConnection redis) : IRowRemover
     }
 
     public ValueTask DisposeAsync() => redis.DisposeAsync();
+
+    private static bool IsOfOffsets(string key) =>
+        key.AsSpan(key.StartsWith('{') ? key.IndexOf('}', StringComparison.Ordinal) + 1 : 0)
+            .StartsWith(RedisConnection.OffsetsPrefix, StringComparison.Ordinal);
 
     private static Value ValueOf(byte[] key) =>
         System.Text.Unicode.Utf8.IsValid(key) ? Value.OfUtf8(key) : Value.OfBytes(key);

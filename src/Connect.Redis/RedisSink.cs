@@ -2,6 +2,7 @@ using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Explaining;
+using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 using StackExchange.Redis;
@@ -10,7 +11,7 @@ namespace Millrace.Connect.Redis;
 
 /// <summary>The sink for Redis and Valkey: it keeps rows under their keys, invalidates those, or appends to streams.
 /// </summary>
-public sealed class RedisSink(RedisFlavor flavor) : ISink, IRestrictedStore
+public sealed class RedisSink(RedisFlavor flavor) : ISink, IRestrictedStore, IClaimingSink
 {
     /// <summary>Returns the commands that the user may not run on the offsets' key. Redis 6 cannot tell.</summary>
     private const string DeniedCommands = """
@@ -105,6 +106,8 @@ public sealed class RedisSink(RedisFlavor flavor) : ISink, IRestrictedStore
 
     public async Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation) =>
         new RedisTask(await RedisConnection.OpenAsync(new RedisSettings(context.Config), cancellation), context);
+
+    IClaimStore IClaimingSink.ClaimsOf(ConnectorConfig config) => new RedisClaims(new RedisSettings(config));
 
     public async Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
         IsKeyed(config) ? new RedisReader(await RedisConnection.OpenAsync(new(config), cancellation)) : null;

@@ -27,16 +27,17 @@ internal sealed record PartitionState(string Topic, int Partition)
 }
 
 /// <summary>A connector's rows in millrace_sink_offsets, as its task has last read or written them.</summary>
-internal sealed class OffsetTable(Session session) : IOriginStore
+/// <param name="connector">Null for the session's.</param>
+internal sealed class OffsetTable(Session session, string? connector = null) : IOriginStore
 {
     private const string Columns = "topic, partition, sequence, next, pending, truncated, text";
 
-    /// <summary>The partition whose text is the topic's origin.</summary>
+    /// <summary>The partition whose text is the topic's origin, or in <see cref="ClaimRows"/> a claim.</summary>
     private const int OfOrigin = -1;
 
     private const int MaxClaims = 10;
 
-    private readonly string _connector = Literal(session.Settings.Config.Name);
+    private readonly string _connector = Literal(connector ?? session.Settings.Config.Name);
     private Dictionary<TopicPartition, PartitionState> _states = [];
     private bool _exists;
 
@@ -97,10 +98,18 @@ internal sealed class OffsetTable(Session session) : IOriginStore
             .Where(it => it is { Partition: OfOrigin, Text.Length: > 0 } && topics.Contains(it.Topic))
             .ToDictionary(it => it.Topic, it => it.Text);
 
-    public async Task WriteOriginAsync(string topic, string origin, CancellationToken cancellation)
+    public Task WriteOriginAsync(string topic, string origin, CancellationToken cancellation) =>
+        WriteTextsAsync(new Dictionary<string, string?> { [topic] = origin }, cancellation);
+
+    /// <param name="texts">By their topics; null for none.</param>
+    public async Task WriteTextsAsync(IReadOnlyDictionary<string, string?> texts, CancellationToken cancellation)
     {
-        var stored = (await QueryAsync(cancellation)).GetValueOrDefault(new(topic, OfOrigin)) ?? new(topic, OfOrigin);
-        await WriteAsync([stored with { Text = origin }], cancellation);
+        var stored = await QueryAsync(cancellation);
+        await WriteAsync(
+            from text in texts
+            let old = stored.GetValueOrDefault(new(text.Key, OfOrigin)) ?? new(text.Key, OfOrigin)
+            where old.Text != (text.Value ?? "")
+            select old with { Text = text.Value ?? "" }, cancellation);
     }
 
     private async Task<Dictionary<TopicPartition, PartitionState>> QueryAsync(CancellationToken cancellation)

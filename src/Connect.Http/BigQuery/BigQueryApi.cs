@@ -68,6 +68,11 @@ internal sealed class BigQueryApi(ConnectorConfig config) : IDisposable
             WarehouseHttp.Body(new JsonObject { ["expirationTime"] = null }), cancellation),
         $"clear the expiration of table {name}");
 
+    public async Task DescribeAsync(TableName name, string description, CancellationToken cancellation) => Checked(
+        await SendAsync(HttpMethod.Patch, PathOf(name),
+            WarehouseHttp.Body(new JsonObject { ["description"] = description }), cancellation),
+        $"change the description of table {name}");
+
     public async Task DeleteAsync(TableName name, CancellationToken cancellation)
     {
         if (await SendAsync(HttpMethod.Delete, PathOf(name), null, cancellation)

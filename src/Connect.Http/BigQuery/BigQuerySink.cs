@@ -1,11 +1,12 @@
 using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Sinks;
 
 namespace Millrace.Connect.Http.BigQuery;
 
 /// <summary>The sink for Google BigQuery, under the names of the connector that WePay began.</summary>
-public sealed partial class BigQuerySink : ISink
+public sealed partial class BigQuerySink : ISink, IClaimingSink
 {
     private static readonly (string Member, string What)[] Expirations =
         [("defaultTableExpirationMs", "tables"), ("defaultPartitionExpirationMs", "tables' partitions")];
@@ -51,6 +52,8 @@ public sealed partial class BigQuerySink : ISink
 
     public Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation) =>
         Task.FromResult<ISinkTask>(new BigQueryTask(context));
+
+    IClaimStore IClaimingSink.ClaimsOf(ConnectorConfig config) => new DescriptionClaims(config);
 
     public Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
         Task.FromResult<ISinkReader?>(config[BigQueryProperties.DeleteEnabled] ? new BigQueryReader(config) : null);

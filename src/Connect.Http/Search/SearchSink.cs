@@ -1,11 +1,12 @@
 using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Sinks;
 
 namespace Millrace.Connect.Http.Search;
 
 /// <summary>The sink for OpenSearch and Elasticsearch.</summary>
-public sealed partial class SearchSink(SearchFlavor flavor = SearchFlavor.Confluent) : ISink
+public sealed partial class SearchSink(SearchFlavor flavor = SearchFlavor.Confluent) : ISink, IClaimingSink
 {
     public IEnumerable<ConfigDefinition> Properties => SearchProperties.Of(flavor);
 
@@ -61,6 +62,8 @@ public sealed partial class SearchSink(SearchFlavor flavor = SearchFlavor.Conflu
         var settings = new SearchSettings(context.Config);
         return Task.FromResult<ISinkTask>(new SearchTask(settings, new SearchClient(settings, context.Found), context));
     }
+
+    IClaimStore IClaimingSink.ClaimsOf(ConnectorConfig config) => new IndexClaims(new SearchSettings(config));
 
     public Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
         Task.FromResult<ISinkReader?>(IsKeyed(config) ? new SearchReader(new SearchSettings(config)) : null);

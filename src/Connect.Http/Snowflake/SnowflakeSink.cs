@@ -1,6 +1,7 @@
 using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Sinks;
 
 namespace Millrace.Connect.Http.Snowflake;
 
@@ -9,7 +10,7 @@ namespace Millrace.Connect.Http.Snowflake;
 /// a pipeline's changes.
 /// </summary>
 /// <param name="isClassic">Whether the defaults are those of SnowflakeSinkConnector, up to version 3.</param>
-public sealed partial class SnowflakeSink(bool isClassic) : ISink
+public sealed partial class SnowflakeSink(bool isClassic) : ISink, IClaimingSink
 {
     private const string Converters = "com.snowflake.kafka.connector.records.";
 
@@ -85,6 +86,8 @@ public sealed partial class SnowflakeSink(bool isClassic) : ISink
             : new SnowflakeSettings(context.Config).IsPipeline ? new MergeTask(context)
             : throw new ConnectorException($"{SnowflakeProperties.Warehouse} is only for pipelines",
                 "remove it, or use millrace replicate"));
+
+    IClaimStore IClaimingSink.ClaimsOf(ConnectorConfig config) => new CommentClaims(new SnowflakeSettings(config));
 
     public Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
         Task.FromResult<ISinkReader?>(IsKeyed(config) ? new SnowflakeReader(new SnowflakeSettings(config)) : null);

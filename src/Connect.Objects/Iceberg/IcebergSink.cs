@@ -1,11 +1,12 @@
 using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Pipelines.Sinks;
 
 namespace Millrace.Connect.Objects.Iceberg;
 
 /// <summary>Apache Iceberg's IcebergSinkConnector, for tables in S3 behind a REST catalog.</summary>
-public sealed partial class IcebergSink : ISink
+public sealed partial class IcebergSink : ISink, IClaimingSink
 {
     private const string Tables = TableSettings.Tables;
     private const string Catalog = RestCatalog.Prefix;
@@ -107,6 +108,8 @@ public sealed partial class IcebergSink : ISink
 
     public Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation) =>
         Task.FromResult<ISinkTask>(new IcebergTask(context));
+
+    IClaimStore IClaimingSink.ClaimsOf(ConnectorConfig config) => new ClaimProperties(config);
 
     public Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
         Task.FromResult<ISinkReader?>(IsKeyed(config) ? new IcebergReader(config) : null);

@@ -60,8 +60,8 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
             plan.Findings.AddRange(await new LayoutPlan(connectors, sink).CheckAsync(possible, adopts, cancellation));
         else if (planner is null)
             plan.Findings.AddRange(await CheckEmptyAsync(tables, cancellation));
-        if (!pair.Target.IsRelational && !isShared)
-            NameOtherPipelines(plan.Findings);
+        if (!pair.Target.IsRelational)
+            await new OwnerPlan(connectors, _plugin.Sink, sink).CheckAsync(tables, plan.Findings, cancellation);
         return plan;
 
         Task<bool> IsOfOwnSourceAsync(Checkpoint other, CancellationToken token) =>
@@ -71,22 +71,6 @@ internal sealed class TargetChecks(IConnectors connectors, TargetProperties pair
     /// <summary>A pipeline's user has given a URL, and not the sink's property.</summary>
     private static string InUsersTerms(string cure) =>
         cure.Replace("connection.url", "the target's URL", StringComparison.Ordinal);
-
-    /// <summary>Such a target lets pipelines share a table, so --adopt must not be the first advice.</summary>
-    private void NameOtherPipelines(List<Finding> findings)
-    {
-        var filled = findings.Index().Where(it => it.Item.Name == "target_not_empty").ToList();
-        if (filled is [] || sink.Given.GetValueOrDefault(PipelineSettings.ToProperty) is not { } url)
-            return;
-        var others = connectors.States.Select(it => it.Name).Where(name => name != sink.Name
-            && connectors.Properties(name)?.GetValueOrDefault(PipelineSettings.ToProperty) == url).ToList();
-        if (others is [])
-            return;
-        var advice = $"if pipeline {string.Join(" or ", others)} writes that table, choose another name with --rename, "
-            + "because equal keys would replace its rows";
-        foreach (var (at, finding) in filled)
-            findings[at] = finding with { Cure = $"{advice}. Otherwise {finding.Cure}" };
-    }
 
     /// <summary>Names what the target does not get, and the columns that it cannot hold exactly.</summary>
     private IEnumerable<Finding> Caveats(List<SurveyedTable> tables)

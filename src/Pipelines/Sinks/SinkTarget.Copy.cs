@@ -30,6 +30,7 @@ internal sealed partial class SinkTarget
             await Rules.TakeAsync(order, cancellation);
         }
         var tables = order.Tables.Select(table => table.Table.Names).ToList();
+        await _claims.ClaimAsync(tables.ConvertAll(Owned), cancellation);
         var unnoted = tables.FindAll(table => !_notes.Topics.ContainsKey(table.Topic));
         await AssignAsync(tables.ConvertAll(table => table.Topic), cancellation);
 
@@ -205,8 +206,10 @@ internal sealed partial class SinkTarget
             Namesakes = [.. Rules.NamesakesOf(table.FullName).Select(it => it.RoutedTopic)],
             Advanced = _writer.NoteProgress,
         };
+        var owned = Owned(table);
         return new TableLoader(_writer, order, described, load)
         {
+            Begun = token => _claims.ClaimCreatedAsync(owned, token),
             Target = WithNotes(_records.Describe(described), table) with { RetainedColumns = retention.Columns },
             Part = part,
             OldRows = load.IsFirst ? 0 : await TryCountAsync(table, cancellation),
@@ -302,6 +305,7 @@ internal sealed partial class SinkTarget
         public async Task FinishAsync(CancellationToken cancellation)
         {
             await target.Rules.Known.CopiedAsync(order, cancellation);
+            await target._claims.RenewAsync(order.Tables.Select(it => target.Owned(it.Table.Names)), cancellation);
             foreach (var table in order.Tables.Select(described => described.Table.Names))
             {
                 await target.HasSameTableAsync(table, cancellation);

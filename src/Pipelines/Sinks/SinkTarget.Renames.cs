@@ -65,7 +65,8 @@ internal sealed partial class SinkTarget
             return null;
         var renamed = Owned(table);
         var isFree = !_owners.IsKnown(renamed.Place) && _context.Kept.Of(table.FullName) is null
-            && await TablesForAsync(table, cancellation) is not null && await IdOfAsync(renamed, cancellation) is null;
+            && await TablesForAsync(table, cancellation) is not null && await IdOfAsync(renamed, cancellation) is null
+            && await _claims.FindRivalAsync([old, renamed], cancellation) is null;
         var id = _notes[old.Names.Topic].TableId;
         var isPossible = isFree && id is not null;
         if (isFree && Tables is IRowMover mover)

@@ -49,6 +49,7 @@ internal sealed partial class SinkTarget
         }
         _halfAltered = [.. tables.Where(it => _notes[it.Topic].IsAltering).Select(it => it.FullName).Except(lost)];
         lost.UnionWith(_halfAltered);
+        await _claims.RenewAsync(tables.Where(it => !lost.Contains(it.FullName)).Select(Owned), cancellation);
         if (isFirst || lost.Count > 0)
             await DropReturnedAsync(cancellation);
         return [.. lost];
@@ -160,7 +161,8 @@ internal sealed partial class SinkTarget
                 continue;
             var name = _writer.Current.TargetOf(table.RoutedTopic, null);
             if (name is { AppliesTruncates: true, IsRouted: false } && name.Stored == table.Place
-                && await _places.FindOtherAsync(name, cancellation) is null)
+                && await _places.FindOtherAsync(name, cancellation) is null
+                && await _claims.FindRivalAsync([table], cancellation) is null)
             {
                 await _writer.RunAsync(isSlow: true, () => tables.DropAsync(dropped, cancellation), cancellation);
                 _context.Altered($"drop {table.Place}");

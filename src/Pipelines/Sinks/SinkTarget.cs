@@ -22,6 +22,7 @@ internal sealed partial class SinkTarget : ITarget
     private readonly TableRecords _records;
     private readonly TableOwners _owners;
     private readonly SharedPlaces _places;
+    private readonly StoreClaims _claims;
     private readonly UsersRows _usersRows;
     private readonly MixedIds? _ids;
     private readonly HashSet<string> _claimed = [];
@@ -36,6 +37,7 @@ internal sealed partial class SinkTarget : ITarget
         _records = NewRecords();
         _owners = new TableOwners(context);
         _places = new SharedPlaces(context);
+        _claims = new StoreClaims(sink, context, _writer);
         _usersRows = new UsersRows(sink, context, CountAsync);
         var isKeyed = sink.IsKeyed(context.Config);
         Abilities = new() { KeepsHistory = !isKeyed, CarriesRenames = isKeyed, OverwritesKeptTables = true };
@@ -54,9 +56,10 @@ internal sealed partial class SinkTarget : ITarget
         (sink is ITargetFactory own ? await own.OpenTargetAsync(context, cancellation) : null)
         ?? new SinkTarget(sink, context);
 
-    /// <summary>Removes the offsets of a pipeline that is deleted from its target.</summary>
+    /// <summary>Removes the claims and the offsets of a pipeline that is deleted from its target.</summary>
     public static async Task ForgetAsync(ISink sink, TargetContext context, CancellationToken cancellation)
     {
+        await StoreClaims.ForgetAsync(sink, context, cancellation);
         var notes = new SinkNotes(context.Notes);
         await notes.ReadAsync(cancellation);
         await using var task = await sink.OpenAsync(SinkWriter.ContextOf(context), cancellation);
@@ -68,6 +71,7 @@ internal sealed partial class SinkTarget : ITarget
     {
         await _notes.ReadAsync(cancellation);
         await _owners.ReadAsync(cancellation);
+        await _claims.ReadAsync(cancellation);
         await (_ids?.ReadAsync(cancellation) ?? Task.CompletedTask);
         await _writer.OpenAsync(_notes.Topics.Keys, cancellation);
         await Rules.Known.ReadAsync(cancellation);
@@ -108,6 +112,8 @@ internal sealed partial class SinkTarget : ITarget
         foreach (var topic in vacated)
             await ForgetOffsetAsync(topic, cancellation);
         await DropAsync(Rules.TakeRetired(), cancellation);
+        if (state is not null)
+            await _claims.FollowAsync(state, cancellation);
     }
 
     public async Task<IRowScanner?> OpenScannerAsync(CancellationToken cancellation) =>
@@ -121,6 +127,7 @@ internal sealed partial class SinkTarget : ITarget
     public ValueTask DisposeAsync()
     {
         _usersRows.Dispose();
+        _claims.Dispose();
         return _writer.DisposeAsync();
     }
 
@@ -181,6 +188,8 @@ internal sealed partial class SinkTarget : ITarget
     {
         if (!_claimed.Add(table.FullName))
             return;
+        if (!_owners.IsKnown(PlaceOf(table)))
+            await _claims.ClaimAsync([Owned(table)], cancellation);
         _owners.Claim(Owned(table));
         await _owners.StoreAsync(cancellation);
         if (!_writer.Has(table.Topic))
@@ -216,6 +225,8 @@ internal sealed partial class SinkTarget : ITarget
                 "enable truncates in the sink or delete those rows from the target");
         else if (!await _context.Kept.FollowsTruncateAsync(table, change.Record, cancellation))
             return false;
+        else if (await _claims.FindRivalAsync([Owned(table)], cancellation) is { } rival)
+            throw SharedPlaces.TruncateRefusal(rival, PlaceOf(table), table.FullName);
         else if (await _places.FindOtherAsync(NameOf(table), cancellation) is { } other)
         {
             if (other.IsPipeline)

@@ -18,6 +18,9 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
 
     public required SinkTable Target { get; init; }
 
+    /// <summary>Is called before the first row, when the load may have created its table.</summary>
+    public required Func<CancellationToken, Task> Begun { get; init; }
+
     public JournalTable Table => source.Table.Names;
 
     public LoadOrder Order => order;
@@ -49,6 +52,7 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
         (_kept, _replaced) = (kept, replaced);
         await RunAsync(
             isSlow: true, async () => _load = await tables.BeginLoadAsync(Target, order, cancellation), cancellation);
+        await Begun(cancellation);
         if (Part is null)
             await WriteAllAsync(records, condition: null, cancellation);
         else

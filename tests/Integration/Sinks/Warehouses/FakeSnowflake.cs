@@ -21,6 +21,9 @@ internal sealed class FakeSnowflake : FakeCloud
 
     public Dictionary<string, Table> Tables { get; } = [];
 
+    /// <summary>The comments of the warehouse's tables, by their names.</summary>
+    public Dictionary<string, string> Comments { get; } = [];
+
     public ConcurrentQueue<string> Submitted { get; } = [];
 
     /// <summary>Executes the statements that name a warehouse.</summary>
@@ -145,12 +148,33 @@ internal sealed class FakeSnowflake : FakeCloud
                 table.Rows.ForEach(row => warehouse.Insert(name, row));
                 table.Rows.Clear();
             }
-            return Data(warehouse.Run(sql));
+            return Comment(warehouse, sql) ?? Data(warehouse.Run(sql));
         }
         catch (InvalidOperationException e)
         {
             return Error(422, e.Message.Contains("Table with name", StringComparison.Ordinal) ? "002003" : e.Message);
         }
+    }
+
+    /// <summary>Keeps the tables' comments. Returns null for a statement that the warehouse is to run.</summary>
+    private (int, JsonNode)? Comment(FakeWarehouse warehouse, string sql)
+    {
+        const string Qualified = "\"SHOP\".\"DATA\".";
+        const string Moving = $"^(?:DROP|ALTER) TABLE (?:IF EXISTS )?{Qualified}({Name})";
+        var names = Regex.Match(sql, $"{Moving}(?: RENAME TO {Qualified}({Name}))?$").Groups;
+        if (names[0].Success && Comments.Remove(Unquoted(names[1].Value), out var moved) && names[2].Success)
+            Comments[Unquoted(names[2].Value)] = moved;
+        if (Regex.Match(sql, $"^COMMENT ON TABLE {Qualified}({Name}) IS '(.*)'$") is { Success: true, Groups: var set })
+        {
+            Comments[Unquoted(set[1].Value)] = Regex.Unescape(set[2].Value);
+            return Data([]);
+        }
+        if (!sql.StartsWith("SHOW TABLES ", StringComparison.Ordinal))
+            return null;
+        var shown = Data(warehouse.Run("SELECT table_name FROM duckdb_tables()")
+            .Select(row => new[] { row[0], Comments.GetValueOrDefault($"{row[0]}", "") }));
+        shown.Body["resultSetMetaData"] = JsonNode.Parse("""{"rowType":[{"name":"name"},{"name":"comment"}]}""");
+        return shown;
     }
 
     private (int, JsonNode) Execute(string sql)
