@@ -18,6 +18,9 @@ namespace Millrace.Connect.ClickHouse;
 /// </summary>
 internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTables
 {
+    /// <summary>The microseconds of a time in 2001.</summary>
+    private const long MinVersion = 1_000_000_000_000_000;
+
     private readonly ColumnFill _fill = new(session, ddl);
 
     public TargetLimits Limits => ClickHouseScheme.Declared;
@@ -29,11 +32,19 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
         await ddl.Catalog.FindAsync(session.Settings.TableOf(table.Topic), cancellation) is not { } old
         || (old.Entry.Views.Length == 0 && old.All.TrueForAll(it => !it.Places || table.Key.Contains(it.Name)));
 
+    /// <summary>A view would get the overwritten rows twice. A pipeline's versions begin at the time in microseconds.
+    /// </summary>
+    public async Task<bool> PrefersReplacingAsync(SinkTable table, CancellationToken cancellation) =>
+        await ddl.Catalog.FindAsync(session.Settings.TableOf(table.Topic), cancellation)
+            is { Entry.Views.Length: > 0, Version: >= 0 } old
+        && !await session.ScalarAsync<bool>("true", $"FROM {session.Qualified(old.Name)} "
+            + $"WHERE {Quoted(old.Columns[old.Version].Name)} < {Versions.OfRow(MinVersion)} LIMIT 1", cancellation);
+
     public async Task<ITableLoad> BeginLoadAsync(SinkTable table, LoadOrder order, CancellationToken cancellation)
     {
         var name = session.Settings.TableOf(table.Topic);
         if (order.ContinuesFrom is not null)
-            return new TableLoad(session, ddl, name, swap: _ => Task.CompletedTask);
+            return new TableLoad(session, ddl, name, swap: _ => Task.CompletedTask) { WritesInPlace = true };
         await DropStagedAsync(name, cancellation);
         var old = await ddl.Catalog.FindAsync(name, cancellation);
         if (old is not null && table.RetainedColumns is not [])
@@ -63,7 +74,8 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
                 return;
             await FeedViewsAsync(staged, name, order, token);
             await SwapAsync(staged, name, token);
-        });
+        })
+        { WritesInPlace = staged == name };
     }
 
     public async Task<string?> ExtendAsync(SinkTable table, StoreLayout? layout, CancellationToken cancellation)

@@ -24,7 +24,12 @@ internal sealed class RedisLoad(RedisConnection redis, string partition, long ve
     /// <inheritdoc cref="LoadOrder.ContinuesFrom"/>
     public long? ContinuesFrom { get; init; }
 
+    /// <summary>Whether no key exists before the load writes it.</summary>
+    public bool HasNewKeys { get; init; }
+
     public bool TakesSmallBatches => true;
+
+    public bool WritesInPlace => true;
 
     public long? Deleted { get; private set; } = 0;
 
@@ -32,7 +37,6 @@ internal sealed class RedisLoad(RedisConnection redis, string partition, long ve
     {
         var scripts = new Dictionary<int, WriteScript>();
         var bytes = 0;
-        var hasNewKeys = oldKeys is null && ContinuesFrom is null;
         var kept = !rows.Records.Any(record => record.HasUnchangedFields) ? null
             : await Task.WhenAll(rows.Records.Select(ReadKeptAsync)).WaitAsync(cancellation);
         foreach (var (at, record) in rows.Records.Index())
@@ -41,7 +45,7 @@ internal sealed class RedisLoad(RedisConnection redis, string partition, long ve
             _copied?.Add(key);
             var slot = redis.SlotOf(key);
             if (!scripts.TryGetValue(slot, out var script))
-                scripts[slot] = script = new(redis.OffsetKey(slot), redis.Settings) { HasNewKeys = hasNewKeys };
+                scripts[slot] = script = new(redis.OffsetKey(slot), redis.Settings) { HasNewKeys = HasNewKeys };
             script.Set(key, record, kept?[at]);
             bytes += record.Raw.OwnLength;
         }

@@ -22,11 +22,13 @@ internal sealed class RedisTables(RedisConnection redis, Action<Finding>? found)
     public async Task<ITableLoad> BeginLoadAsync(SinkTable table, LoadOrder order, CancellationToken cancellation)
     {
         // Keys that are made of a part of the source's key may come twice.
-        var deletesNothing = order.ContinuesFrom is not null || (redis.Settings.Keys.Fields is []
-            && !await RedisReader.KeysAsync(redis, PatternOf(table), cancellation).AnyAsync(cancellation));
+        var hasNewKeys = order.ContinuesFrom is null && redis.Settings.Keys.Fields is []
+            && !await RedisReader.KeysAsync(redis, PatternOf(table), cancellation).AnyAsync(cancellation);
+        var deletesNothing = hasNewKeys || order.KeepsRows;
         return new RedisLoad(redis, $"{table.Partition}", order.Version, deletesNothing ? null : PatternOf(table))
         {
             Rows = RowsOf(table),
+            HasNewKeys = hasNewKeys,
             ContinuesFrom = order.ContinuesFrom,
         };
     }

@@ -8,6 +8,8 @@ namespace Millrace.Connect.ClickHouse.Writing;
 /// <summary>Overwrites a table's rows, so that they keep their unchanged values, and deletes the older ones.</summary>
 internal sealed class InPlaceLoad(Session session, TableDdl ddl, Table table, long version) : ITableLoad
 {
+    public bool WritesInPlace => true;
+
     public async Task WriteAsync(SinkBatch rows, CancellationToken cancellation)
     {
         foreach (var some in rows.Records.Chunk(session.Settings.Config[SinkProperties.BatchSize]))

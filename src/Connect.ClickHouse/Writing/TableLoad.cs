@@ -21,6 +21,8 @@ internal sealed class TableLoad(Session session, TableDdl ddl, string name, Func
 
     public bool TakesSmallBatches => true;
 
+    public required bool WritesInPlace { get; init; }
+
     public async Task WriteAsync(SinkBatch rows, CancellationToken cancellation)
     {
         if (rows.Records.Count == 0)

@@ -13,6 +13,8 @@ internal sealed class IndexLoad(IndexWriter[] writers, Func<long, CancellationTo
     private int _turn;
     private long _rows;
 
+    public required bool WritesInPlace { get; init; }
+
     public async Task WriteAsync(SinkBatch rows, CancellationToken cancellation)
     {
         var writer = writers[_turn];

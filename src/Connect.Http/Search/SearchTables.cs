@@ -52,11 +52,12 @@ internal sealed class SearchTables(SearchSettings settings, SearchClient client,
                 throw new SinkUnavailableException($"index {index} was deleted while it was loaded");
             if (replaced is not null)
                 await MoveAliasesAsync(name, replaced.Name, name, index, swapping);
-            else if (order.ContinuesFrom is null && (count != rows || !order.IsFirst))
+            else if (!order.KeepsRows && (count != rows || !order.IsFirst))
                 await SweepAsync(index, order.Version, swapping);
             if (present is [] || replaced is not null)
                 await InheritAliasesAsync(order, index, swapping);
-        });
+        })
+        { WritesInPlace = replaced is null };
     }
 
     /// <summary>A field that is mapped already may have the user's values.</summary>

@@ -23,6 +23,7 @@ internal static class LateKeys
         && table.Definition is { KeyPart.Role: PartRole.PrimaryKey, PartitionKey: null, Ancestors: null }
         && order.Incomplete.Contains(table.FullName) && !order.Of(table.FullName).KeepsExtraRows
         && order.Limit?.Tables.ContainsKey(table.FullName) != true // A later view replaces rows by their keys.
+        && order.Of(table.FullName).FirstLoad?.MayHaveDeletes != true
         && settings is { KeepsFields: true, Casts.Texts.Count: 0, SkippedMigrations.Count: 0 }
         && order.View is IRawCopyView raw && raw.CanCopy(table.Described.Table);
 }

@@ -48,13 +48,15 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
 
     /// <summary>Small tables end soon by themselves.</summary>
     public bool StopsAtExpiry => _ordered.Count > 0
-        && _loads.TrueForAll(load => !OrderedLoad.IsLarge(load.Table) || WatermarkOf(load.FullName) is not null);
+        && _loads.TrueForAll(load => !OrderedLoad.IsLarge(load.Table) || IsOrdered(load));
 
     public bool IsPartial => _hasSkippedTable || _ordered.Values.Any(load => load.IsPartial);
 
     public bool DefersIndexes => order.Limit is not null;
 
     private Database Database => target.Database;
+
+    private FirstRows FirstRows => field ??= new(order, _loaders);
 
     private Suspension Suspension => new(Database, order.Tables.Select(NameOf));
 
@@ -87,7 +89,7 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
                 // A table that keeps its rows gets earlier changes, which must precede the copied rows.
                 MayLoadInPlace = order.Incomplete.Contains(fullName) || (!exists && !order.Of(fullName).KeepsExtraRows),
                 IsShared = Database.Settings.SharesTables,
-                Extra = new ExtraRows(Database, target.Context, order, table),
+                Extra = new ExtraRows(Database, target.Context, FirstRows.Keeping, table),
                 Bounds = exists ? await BoundsAsync(table, cancellation) : null,
             });
         }
@@ -100,6 +102,7 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
         target.ReportMigrationsTo(_schema.NoteMigration);
         target.ForgetCatalog();
         await ChooseOrderedAsync(unfitted, cancellation);
+        await BeginFirstRowsAsync(name => present.ContainsKey(catalog.KeyOf(name)), cancellation);
         foreach (var table in order.Tables.Where(LacksKey))
             target.Context.Found(WithoutKey(table.Table.Names.FullName));
         foreach (var caveat in TableCaveats.OfEngines(order.Tables))
@@ -115,7 +118,8 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
     public Task StageAsync(CancellationToken cancellation) =>
         sessions.RunAsync(token => _loaders.ForEachAsync(_loads, LoadAsync, token), cancellation);
 
-    public Watermark? WatermarkOf(string table) => _ordered.GetValueOrDefault(table)?.Watermark;
+    public Watermark? WatermarkOf(string table) =>
+        _ordered.GetValueOrDefault(table)?.Watermark ?? FirstRows.WatermarkOf(table);
 
     public Task ConfirmAsync(CancellationToken cancellation) => sessions.RunAsync(RequireCommitsAsync, cancellation);
 
@@ -141,6 +145,8 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
 
     private static Finding WithoutKey(string table) => Finding.Wrong(
         Keyless, table, $"table {table} has no key, so it gets no rows", "give it a primary key in the source");
+
+    private bool IsOrdered(TableLoad load) => _ordered.GetValueOrDefault(load.FullName)?.Watermark is not null;
 
     private TableName NameOf(DescribedTable table) => target.NameOf(table.Table.Names);
 
@@ -203,6 +209,16 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
         }
     }
 
+    private async Task BeginFirstRowsAsync(Func<TableName, bool> hasExisted, CancellationToken cancellation)
+    {
+        foreach (var load in _loads.Where(load => !IsOrdered(load) && !load.IsShared))
+        {
+            var name = NameOf(load.Table);
+            await FirstRows.BeginAsync(
+                load.FullName, async () => hasExisted(name) && await Database.HasRowsAsync(name, cancellation));
+        }
+    }
+
     private async Task LoadAsync(TableLoad load, CancellationToken cancellation)
     {
         // The first table always begins, so that each view makes progress.
@@ -211,6 +227,7 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
             _hasSkippedTable = true;
             return;
         }
+        await FirstRows.RepeatDeletesAsync(load.Table, cancellation);
         if (!_ordered.TryGetValue(load.FullName, out var ordered) || !await ordered.TryRunAsync(cancellation))
             await load.RunAsync(cancellation);
         if (!DefersIndexes)

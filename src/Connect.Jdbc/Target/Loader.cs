@@ -2,6 +2,7 @@ using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Writing;
+using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Targets;
 
@@ -75,6 +76,38 @@ internal sealed class Loader(Database database, int number, TargetWriter target)
             order.Progress.Advance(table.Names.FullName, changes.Count);
         }
         return rows;
+    }
+
+    /// <summary>Commits the deletes among a table's changes. Returns false at a truncate or a refusal.</summary>
+    public async Task<bool> TryRepeatDeletesAsync(CopyOrder order, DescribedTable table, CancellationToken cancellation)
+    {
+        var names = table.Table.Names;
+        var writer = NewWriter(new Destination(table, Stage: null) { MayHaveKeys = true });
+        try
+        {
+            await foreach (var changes in order.ChangesOf(names.FullName, cancellation))
+            {
+                var records = changes.Select(change => writer.Convert(names, change)).OfType<SinkRecord>().ToList();
+                if (records.Exists(record => record.Kind == ChangeKind.Truncate))
+                    return false;
+                await DeleteAsync(records.FindAll(record => record.Kind == ChangeKind.Delete));
+                order.Progress.Advance(names.FullName, 0);
+            }
+            return true;
+        }
+        catch (TableRefusedException) when (!database.IsInTransaction)
+        {
+            return false;
+        }
+
+        async Task DeleteAsync(List<SinkRecord> deletes)
+        {
+            foreach (var some in deletes.Chunk(database.Settings.BatchSize))
+            {
+                Array.ForEach(some, delete => writer.Add(names, delete));
+                await CommitAsync(writer, cancellation);
+            }
+        }
     }
 
     /// <summary>Deletes the rows of a condition, and commits.</summary>

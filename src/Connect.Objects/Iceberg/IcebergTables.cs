@@ -21,7 +21,11 @@ internal sealed class IcebergTables(RestCatalog catalog, TableSettings settings,
         CheckLayout(stored, order.Layout);
         if (ColumnsOf(table) is not { } wanted || (stored is null && !settings.Creates)
             || table.RetainedColumns is not [])
-            return new UpsertingLoad(name, stored, catalog, settings, context) { Source = table };
+            return new UpsertingLoad(name, stored, catalog, settings, context)
+            {
+                Source = table,
+                KeepsRows = order.KeepsRows,
+            };
         stored ??= await CreateAsync(table, wanted, order, cancellation);
         var shape = wanted.Replacing(stored, order.IsFirst, UsersColumnsOf(stored, table));
         if (SourceColumns.FindLostLayout(stored, shape) is { } column)

@@ -22,6 +22,11 @@ internal sealed class UpsertingLoad : ITableLoad
 
     public required SinkTable Source { get; init; }
 
+    /// <inheritdoc cref="LoadOrder.KeepsRows"/>
+    public bool KeepsRows { get; init; }
+
+    public bool WritesInPlace => true;
+
     public async Task WriteAsync(SinkBatch rows, CancellationToken cancellation)
     {
         foreach (var record in rows.Records)
@@ -44,7 +49,8 @@ internal sealed class UpsertingLoad : ITableLoad
 
     public async Task CompleteAsync(CancellationToken cancellation)
     {
-        await _writer.SweepAsync(_copied, Source.Partition.Topic, cancellation);
+        await (KeepsRows ? _writer.CommitAsync(maintains: false, cancellation)
+            : _writer.SweepAsync(_copied, Source.Partition.Topic, cancellation));
         await DisposeAsync();
     }
 

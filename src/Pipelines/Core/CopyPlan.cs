@@ -247,7 +247,7 @@ internal sealed record CopyPlan(TargetState Start)
             {
                 Phase = TablePhase.Stale,
                 WasComplete = true,
-                KeepsUsersRows = it.KeepsUsersRows || it.PassedFrom is not null,
+                KeepsUsersRows = it.KeepsUsersRows || it.PassedFrom is not null || it.Watermark is not null,
                 PassedFrom = null,
                 AsksBeforeDeleting = false,
                 MayBeOnlyCopy = false,

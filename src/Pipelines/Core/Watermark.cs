@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Millrace.Connect.Journal;
 
 namespace Millrace.Pipelines.Core;
@@ -13,4 +14,10 @@ internal sealed record Watermark(JournalPosition View, string Shape)
 {
     /// <summary>The last key; null if no range is known to be whole.</summary>
     public IReadOnlyList<string>? UpTo { get; init; }
+
+    /// <summary>Whether the table is loaded in any order, so that each attempt reads all of its rows.</summary>
+    [JsonIgnore]
+    public bool IsOfWholeLoad => Shape.Length == 0;
+
+    public static Watermark OfWholeLoad(JournalPosition view) => new(view, Shape: "");
 }

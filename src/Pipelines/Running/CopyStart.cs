@@ -69,13 +69,16 @@ internal sealed class CopyStart(
         _progress.BeginCopy(described);
         await retained.ChooseAsync(
             cursor, plan, described, _search.ReadAsync(cursor.Position, at, JournalContent.Rows, cancellation));
+        var firstLoads = new FirstLoads(cursor, plan, at);
+        if (!IsAtomic)
+            await firstLoads.ChooseAsync(described, cancellation);
         var from = cursor.Position;
         return new CopyOrder((ISourceSnapshot?)prefetched ?? new PacedView(view, pace), described, _progress)
         {
             IsAtomic = IsAtomic,
             Pace = pace,
             Jobs = cursor.Policy.Jobs,
-            Limit = await LimitAsync(plan, at, cancellation),
+            Limit = LimitOf(plan, at, firstLoads),
             Era = at.Era,
             CurrentAtMs = at.CurrentAtMs,
             ContinuesFirstCopy = !state.HasCopied && state.Tables.Keys.Any(state.Follows),
@@ -90,7 +93,8 @@ internal sealed class CopyStart(
             Dropped = [.. plan.Dropped],
             IsAbsent = plan.Selects,
             Archives = retained.Archives,
-            ChangesOf = (table, token) => _search.RowsAsync(from, at, name => name == table, token),
+            ChangesOf = (table, token) =>
+                _search.RowsAsync(firstLoads.Of(table)?.Since ?? from, at, name => name == table, token),
             MigrationsOf = (table, token) => _search.MigrationsAsync(from, at, table, token),
             Of = OrderOf,
         };
@@ -102,6 +106,7 @@ internal sealed class CopyStart(
             {
                 KeepsExtraRows = retained.Includes(name) || _parts.Kept?.Of(name)?.HasRows == true,
                 MayHaveUsersRows = retained.WithUsersRows.Contains(name),
+                FirstLoad = firstLoads.Of(name),
                 IsOnlyBehind = behind.Contains(name),
                 MayHaveLostRows = table is { KeepsUsersRows: false, IsRequested: false },
                 HasConsent = table?.HasConsent == true,
@@ -121,19 +126,14 @@ internal sealed class CopyStart(
         .. plan.Names, .. plan.CarriedNames,
     ];
 
-    private async Task<ViewLimit?> LimitAsync(CopyPlan plan, JournalPosition at, CancellationToken cancellation)
+    private ViewLimit? LimitOf(CopyPlan plan, JournalPosition at, FirstLoads firstLoads)
     {
         if (IsAtomic || cursor.Policy.MaxSnapshotAge() is null)
             return null;
-        var tables = new Dictionary<string, Watermark?>();
-        foreach (var name in plan.Postponable)
-            tables[name] = plan.AtView.Tables[name].Watermark is { } mark && await IsValidAsync(mark) ? mark : null;
+        var tables = plan.Postponable.ToDictionary(name => name,
+            name => firstLoads.Watermarks.GetValueOrDefault(name) is { IsOfWholeLoad: false } mark ? mark : null);
         return new ViewLimit(
             at, tables, batches.IsExpired, (start, token) => _search.ReadAsync(start, at, JournalContent.Rows, token));
-
-        async Task<bool> IsValidAsync(Watermark stored) =>
-            stored.View.Journal == at.Journal && stored.View.Era == at.Era && stored.View.Offset <= at.Offset
-            && await _parts.Journal.ContainsAsync(stored.View, cancellation);
     }
 
     /// <summary>A copy ends all doubts about its table, so a table that may differ is copied whole.</summary>

@@ -22,6 +22,9 @@ internal sealed record RunParts(IJournal Journal, ICopySource Source, ITarget Ta
     /// <summary>Null unless the target is a pipeline's.</summary>
     public SourceName? SourceName { get; init; }
 
+    /// <summary>Whether the source's log lacks the effects of cascading foreign keys.</summary>
+    public bool HidesCascades { get; init; }
+
     /// <summary>Throws if a table of this full name must not be copied.</summary>
     public Action<string> RequireCopyable { get; init; } = _ => { };
 

@@ -60,6 +60,12 @@ internal interface ISinkTables
     /// </summary>
     Task<bool> LoadsInPartsAsync(SinkTable table, CancellationToken cancellation) => Task.FromResult(false);
 
+    /// <summary>
+    /// For a table that has rows of an interrupted first copy: whether none is the user's, and to overwrite them would
+    /// do harm.
+    /// </summary>
+    Task<bool> PrefersReplacingAsync(SinkTable table, CancellationToken cancellation) => Task.FromResult(false);
+
     /// <summary>Begins an empty table beside the present one, and removes what earlier loads of it have left.</summary>
     Task<ITableLoad> BeginLoadAsync(SinkTable table, LoadOrder order, CancellationToken cancellation);
 
@@ -117,6 +123,9 @@ internal interface ITableLoad : IAsyncDisposable
     /// decoded, so that no record survives a garbage collection.
     /// </summary>
     bool TakesSmallBatches => false;
+
+    /// <summary>Whether readers see its rows before the swap, in the present table.</summary>
+    bool WritesInPlace => false;
 
     /// <summary>After the swap: how many old rows the load lacked; null if it does not compare keys.</summary>
     long? Deleted => null;
@@ -196,10 +205,15 @@ internal sealed record LoadOrder(long Version)
     public bool IsFirst { get; init; }
 
     /// <summary>
-    /// The offset after the table's earlier parts; null for a load that replaces the table. A load that continues
-    /// writes in place, deletes nothing, and may get the same row twice.
+    /// The offset after the table's earlier parts, or 0 if it relies on none; null for a load that replaces the table.
+    /// A load that continues writes in place, deletes nothing, and may get the same row twice.
     /// </summary>
     public long? ContinuesFrom { get; init; }
+
+    /// <summary>
+    /// Whether a load that writes in place deletes nothing. The table was empty, or has <see cref="ContinuesFrom"/>.
+    /// </summary>
+    public bool KeepsRows { get; init; }
 
     /// <summary>The order and partitions of a new table; null for the usual ones.</summary>
     public StoreLayout? Layout { get; init; }

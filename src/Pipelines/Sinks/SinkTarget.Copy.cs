@@ -168,6 +168,8 @@ internal sealed partial class SinkTarget
     {
         await FlushAsync(isFinal: true, cancellation);
         foreach (var loader in loaders)
+            await RequireNoNewRowsAsync(loader, order, cancellation);
+        foreach (var loader in loaders)
         {
             await loader.SwapAsync(cancellation);
             _progress.Confirm(loader.Table.Topic);
@@ -193,14 +195,16 @@ internal sealed partial class SinkTarget
             _notes[topic] = _notes[topic] with { IsLoaded = true };
     }
 
-    private async Task<TableLoader> NewLoaderAsync(
-        DescribedTable described, Retention retention, TablePart? part, CopyOrder order, CancellationToken cancellation)
+    private async Task<TableLoader> NewLoaderAsync(DescribedTable described, Retention retention, TablePart? part,
+        LoadStart start, CopyOrder order, CancellationToken cancellation)
     {
         var table = described.Table.Names;
+        var adds = start == LoadStart.Adds;
         var load = new LoadOrder(await _progress.ReserveAsync(table.Topic, cancellation))
         {
             IsFirst = order.Incomplete.Contains(table.FullName),
-            ContinuesFrom = part?.Watermark.UpTo is null ? null : _notes[table.Topic].Next,
+            ContinuesFrom = part?.Watermark.UpTo is not null ? _notes[table.Topic].Next : adds ? 0 : null,
+            KeepsRows = adds || start == LoadStart.IsEmpty,
             Layout = LayoutOf(described),
             FormerTopic = await FormerTopicAsync(table, cancellation),
             Namesakes = [.. Rules.NamesakesOf(table.FullName).Select(it => it.RoutedTopic)],
@@ -226,17 +230,22 @@ internal sealed partial class SinkTarget
         /// <summary>By the full names of the tables that are divided among views.</summary>
         private readonly Dictionary<string, TablePart> _parts = [];
 
+        /// <summary>By the full names of the other tables whose <see cref="FirstLoad"/> keeps the user's rows.
+        /// </summary>
+        private readonly Dictionary<string, Watermark> _watermarks = [];
+
         /// <summary>The tables that get their rows as records.</summary>
         private readonly List<ViewTable> _unloaded = [];
 
         /// <summary>The loads' own task, because another table's migration replaces that of the session.</summary>
         private ISinkTask? _task;
 
-        /// <summary>Whether each table has a load, and no former table waits for the switch to be dropped.</summary>
+        /// <summary>Whether each table may have a load, and no former table waits for the switch to be dropped.
+        /// </summary>
         private bool _isOnlyLoads;
 
         /// <summary>Dead letters are written by one task at a time.</summary>
-        public bool RunsBesideWrites => _isOnlyLoads && target.Tables is { LoadsBesideWrites: true }
+        public bool RunsBesideWrites => _isOnlyLoads && _unloaded is [] && target.Tables is { LoadsBesideWrites: true }
             && order.Current.Count > order.Tables.Count && order.Filters.Count == 0
             && !target._context.Config.ToleratesErrors;
 
@@ -251,7 +260,8 @@ internal sealed partial class SinkTarget
 
         public bool IsPartial => _parts.Values.Any(part => part.HasMore);
 
-        public Watermark? WatermarkOf(string table) => _parts.GetValueOrDefault(table)?.Watermark;
+        public Watermark? WatermarkOf(string table) =>
+            _parts.GetValueOrDefault(table)?.Watermark ?? _watermarks.GetValueOrDefault(table);
 
         public async Task PlanAsync(CancellationToken cancellation)
         {
@@ -271,10 +281,8 @@ internal sealed partial class SinkTarget
             await BeginPartsAsync(cancellation);
             foreach (var described in loaded)
             {
-                var name = described.Table.Names.FullName;
-                _loaders.Add(await target.NewLoaderAsync(
-                    described, retained[name], _parts.GetValueOrDefault(name), order, cancellation));
-                order.Progress.Advance(name, 0);
+                await PlanLoadAsync(described, cancellation);
+                order.Progress.Advance(described.Table.Names.FullName, 0);
             }
         }
 
@@ -320,6 +328,25 @@ internal sealed partial class SinkTarget
             if (_task is { } task)
                 await Closing.WithoutWaitAsync(() => task.DisposeAsync().AsTask());
             target._copied = [];
+        }
+
+        private async Task PlanLoadAsync(DescribedTable described, CancellationToken cancellation)
+        {
+            var name = described.Table.Names.FullName;
+            var start = _parts.GetValueOrDefault(name)?.Watermark.UpTo is not null ? LoadStart.Adds
+                : await target.StartOfAsync(described, retained[name], order, cancellation);
+            if (start is not (LoadStart.Adds or LoadStart.IsEmpty))
+                _parts.Remove(name);
+            if (start != LoadStart.Replaces && order.Of(name).FirstLoad is { View: var view })
+                _watermarks[name] = Watermark.OfWholeLoad(view);
+            if (start == LoadStart.Overwrites)
+            {
+                retained[name] = retained[name] with { KeepsRows = true };
+                _unloaded.Add(described.Table);
+                return;
+            }
+            _loaders.Add(await target.NewLoaderAsync(
+                described, retained[name], _parts.GetValueOrDefault(name), start, order, cancellation));
         }
 
         private async Task BeginPartsAsync(CancellationToken cancellation)

@@ -36,6 +36,9 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
     /// <summary>Whether the rows that it deletes are to be saved, where the target can list them.</summary>
     public bool SavesReplacedRows { get; init; }
 
+    /// <inheritdoc cref="ITableLoad.WritesInPlace"/>
+    public bool WritesInPlace => Load.WritesInPlace;
+
     /// <inheritdoc cref="ITableLoad.Deleted"/>
     public long? Deleted => Load.Deleted;
 

@@ -69,11 +69,15 @@ internal sealed record CopyOrder(ISourceSnapshot View, IReadOnlyList<DescribedTa
     /// <summary>The tables with a mode. A target that keeps their rows widens their columns in place.</summary>
     public IReadOnlySet<string> Versioned { get; init; } = new HashSet<string>();
 
-    /// <summary>Reads the changes of a table's rows from the target's position to the view's.</summary>
+    /// <summary>
+    /// Reads the changes of a table's rows up to the view, from <see cref="FirstLoad.Since"/> or else from the target's
+    /// position.
+    /// </summary>
     public Func<string, CancellationToken, IAsyncEnumerable<List<ChangeEntry>>> ChangesOf { get; init; } =
         (_, _) => AsyncEnumerable.Empty<List<ChangeEntry>>();
 
-    /// <summary>Reads a table's migrations in the same range, as the journal has them.</summary>
+    /// <summary>Reads a table's migrations from the target's position to the view's, as the journal has them.
+    /// </summary>
     public Func<string, CancellationToken, IAsyncEnumerable<ChangeEntry>> MigrationsOf { get; init; } =
         (_, _) => AsyncEnumerable.Empty<ChangeEntry>();
 

@@ -49,8 +49,8 @@ internal interface ITableCopy : IAsyncDisposable
     Func<CancellationToken, Task<bool>>? FillStep => null;
 
     /// <summary>
-    /// How far a table is loaded; null unless it is loaded in the order of its key. The pipeline stores that before
-    /// <see cref="StageAsync"/>, and after <see cref="ConfirmAsync"/>.
+    /// How far a table is loaded; null unless it is loaded in the order of its key or as a <see cref="FirstLoad"/>.
+    /// The pipeline stores that before <see cref="StageAsync"/>, and after <see cref="ConfirmAsync"/>.
     /// </summary>
     Watermark? WatermarkOf(string table) => null;
 

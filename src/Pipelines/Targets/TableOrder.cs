@@ -18,6 +18,9 @@ internal sealed record TableOrder
     /// </summary>
     public bool MayHaveUsersRows { get; init; }
 
+    /// <summary>Null unless it was never complete, and the journal names each row that it loses.</summary>
+    public FirstLoad? FirstLoad { get; init; }
+
     /// <summary>Whether it lacks only the journal's changes and migrations, and no rule changes its values.</summary>
     public bool IsOnlyBehind { get; init; }
 
