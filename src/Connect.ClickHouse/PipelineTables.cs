@@ -56,8 +56,11 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
             ddl.Warn(StoreLayout.NotApplied, StoreLayout.KeptIn(name), StoreLayout.Recreate);
         var staged = old is null && order.IsFirst ? name : $"{StagePrefixOf(name)}{order.Version}";
         var model = old ?? await FormerAsync(order, cancellation);
-        if (table.Row is { } row)
-            await StageAsync(staged, model, SourceColumn.AllOf(row, table.Key), table.Key, order.Layout, cancellation);
+        var columns = table.Row is { } row ? SourceColumn.AllOf(row, table.Key) : null;
+        if (columns is not null && model is not null)
+            await StageAsync(staged, model, columns, table, order.Layout, cancellation);
+        else if (columns is not null)
+            await ddl.CreateAsync(staged, columns, table.Key, former: null, order.Layout, cancellation);
         else if (old is not null)
             await ddl.CreateLikeAsync(staged, old, cancellation);
 
@@ -145,6 +148,13 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
         return [.. old.Columns.Where(it => it is { Source: null, IsStored: true } && !old.IsOfEngine(it.Name))
             .Select(it => it.Name).Except(written.SelectMany(it => new[] { it, SourceColumn.PresencePrefix + it }))];
     }
+
+    public async Task<Obstacle?> ObstacleAsync(SinkTable table, bool isInPlace, CancellationToken cancellation) =>
+        table.Row is { } row
+        && await ddl.Catalog.FindAsync(session.Settings.TableOf(table.Topic), cancellation) is { } old
+            ? await new Dependents(session, old, table)
+                .ObstacleAsync(SourceColumn.AllOf(row, table.Key), isInPlace, cancellation)
+            : null;
 
     public async Task<string?> UsersPartAsync(SinkTable table, bool allowsDrops, CancellationToken cancellation) =>
         await ddl.Catalog.FindAsync(session.Settings.TableOf(table.Topic), cancellation) switch
@@ -245,33 +255,35 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
             await ddl.DropAsync(staged, cancellation);
     }
 
-    private async Task StageAsync(string staged, Table? old, List<SourceColumn> columns, IReadOnlyList<string> key,
+    /// <exception cref="ConnectorException">The user's definition of the old table cannot be kept.</exception>
+    private async Task StageAsync(string staged, Table old, List<SourceColumn> columns, SinkTable table,
         StoreLayout? layout, CancellationToken cancellation)
     {
-        if (old is not null)
+        var successor = new Successor(old, columns, table.Key, Dependents.RenamesOf(old, table));
+        if (successor.KeepsNames)
         {
-            var oldKey = old.All.Where(column => column.Source?.IsKey == true).Select(it => it.Name).ToHashSet();
-            var isPreparedByUser = oldKey.Count == 0;
-            if (isPreparedByUser || (oldKey.SetEquals(key) && !columns.Exists(column => old.IsOfEngine(column.Name))))
-            {
-                old.RequireKey(key);
-                var widened = columns.FindAll(column => old.Find(column.Name) is { Places: true } present
-                    && TableDdl.IsOutdated(present, column) && IsWider(column, present));
-                var like = await ddl.TryCreateWiderAsync(staged, old, widened, cancellation)
-                    ?? await ddl.CreateLikeAsync(staged, old, cancellation);
-                if (await ddl.TryAlterAsync(like, TableDdl.Difference(like, columns), cancellation) is not null)
-                    return;
-                await ddl.DropAsync(staged, cancellation);
-            }
-            if (!oldKey.SetEquals(old.Order) || old.HasOwnParts)
-                ddl.Warn("layout_replaced", $"the definition of table {old.Name} in ClickHouse no longer fits the "
-                    + "source, so it is replaced with "
-                    + (layout is null ? "the default one" : "one that follows --order-by and --partition-by")
-                    + $". It was: {old.Entry.Creation}",
-                    "if you had changed that definition yourself, give it your own again with CREATE OR REPLACE "
-                    + "TABLE; the pipeline then fills it");
+            old.RequireKey(table.Key);
+            var like = await ddl.CreateLikeAsync(staged, old, cancellation);
+            if (await ddl.TryAlterAsync(like, TableDdl.Difference(like, columns), cancellation) is not null)
+                return;
+            await ddl.DropAsync(staged, cancellation);
         }
-        await ddl.CreateAsync(staged, columns, key, old, layout, cancellation);
+        try
+        {
+            var adapted = await ddl.CreateAsync(staged, successor, cancellation);
+            await ddl.AlterAsync(adapted, TableDdl.Difference(adapted, columns), cancellation);
+        }
+        catch (ConnectorException refusal) when (refusal.ServerError == ServerError.Other)
+        {
+            await ddl.DropAsync(staged, cancellation);
+            if (old.HasOwnParts || !old.HasDefaultOrder)
+                throw new ConnectorException(
+                    $"your definition of table {old.Name} does not fit the source's present columns, so a copy would "
+                    + $"lose it. {refusal.Problem}",
+                    "remove the part that does not fit with ALTER TABLE, or give the table a new definition with "
+                    + "CREATE OR REPLACE TABLE. Then run " + Remedy.Resume(session.Settings.Config.Name), refusal);
+            await ddl.CreateAsync(staged, columns, table.Key, old, layout, cancellation);
+        }
     }
 
     private async Task FeedViewsAsync(string staged, string name, LoadOrder order, CancellationToken cancellation)

@@ -17,6 +17,26 @@ internal static partial class SqlText
 
     public static string FirstToken(string text) => Token().Match(text).Value;
 
+    public static List<string> Tokens(string text) => [.. Token().Matches(text).Select(token => token.Value)];
+
+    /// <summary>The tokens that are in no parentheses, without those.</summary>
+    public static IEnumerable<Match> OuterTokens(string text)
+    {
+        var depth = 0;
+        foreach (Match token in Token().Matches(text))
+        {
+            if (token.Value is "(" or ")")
+                depth += token.Value == "(" ? 1 : -1;
+            else if (depth == 0)
+                yield return token;
+        }
+    }
+
+    /// <summary>Replaces names, apart from those of functions.</summary>
+    public static string Renamed(string text, Dictionary<string, string> names) => Token().Replace(text, token =>
+        token.Value is not ['\'', ..] && !text.AsSpan(token.Index + token.Length).StartsWith('(')
+        && names.TryGetValue(Unquoted(token.Value), out var name) ? Quoted(name) : token.Value);
+
     /// <summary>Splits a list at the commas that are in no parentheses or quotes, up to its end.</summary>
     public static List<string> Items(string list)
     {

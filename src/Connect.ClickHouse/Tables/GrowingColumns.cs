@@ -14,7 +14,7 @@ internal sealed class GrowingColumns(List<SourceColumn> columns, bool isShared)
     /// <summary>Why no widening lets the table take the source's rows, as a clause; null if one does.</summary>
     public string? ConflictOf(Table table)
     {
-        var key = table.All.Where(it => it.Source is { IsKey: true }).Select(it => it.Name).ToHashSet();
+        var key = table.Key.ToHashSet();
         if (isShared && key.Count > 0 && !key.SetEquals(columns.Where(it => it.IsKey).Select(it => it.Name)))
             return $"its key is {string.Join(", ", key)}";
         return Describe(MismatchesOf(table).Where(it => WiderTypeOf(it) is null));

@@ -25,6 +25,9 @@ internal sealed record ColumnEntry(string Name, string Type, string DefaultKind,
 /// <summary>A table as the catalog describes it. Immutable.</summary>
 internal sealed partial class Table
 {
+    private static readonly string[] Clauses =
+        ["PARTITION", "PRIMARY", "ORDER", "SAMPLE", "TTL", "SETTINGS", "COMMENT"];
+
     private readonly Dictionary<string, int> _indexes;
 
     public Table(string name, TableEntry entry, List<ColumnEntry> columns)
@@ -61,6 +64,24 @@ internal sealed partial class Table
 
     public string Engine => FirstToken(Entry.Engine);
 
+    /// <summary>The columns of the source's key; none in a table that a user has prepared.</summary>
+    public IEnumerable<string> Key => All.Where(column => column.Source?.IsKey == true).Select(column => column.Name);
+
+    public bool HasDefaultOrder => Key.ToHashSet().SetEquals(Order);
+
+    /// <summary>The columns, indexes, projections and constraints of its definition, and all that follows them.
+    /// </summary>
+    public (List<string> Items, string Storage) Parts
+    {
+        get
+        {
+            var creation = Entry.Creation;
+            var engine = OuterTokens(creation).Last(token => token.Value == "ENGINE").Index;
+            var list = creation.IndexOf(" (`", StringComparison.Ordinal) + " (".Length;
+            return (Items(creation[list..]), $" {creation[engine..]}");
+        }
+    }
+
     public bool IsPartitioned => Entry.Engine.Contains(" PARTITION BY ", StringComparison.Ordinal);
 
     /// <summary>Whether a view, a TTL or a constraint looks at the values of a row that marks a deletion.</summary>
@@ -71,6 +92,22 @@ internal sealed partial class Table
         OwnParts().IsMatch(Entry.Creation) || All.Exists(column => column.Source is null && !IsOfEngine(column.Name));
 
     public bool IgnoresTokens => !Deduplication().IsMatch(Entry.Engine);
+
+    /// <summary>Splits what follows a table's columns around the clause that begins with a keyword.</summary>
+    public static (string Before, string Clause, string After) SplitAt(string storage, string keyword)
+    {
+        var starts = OuterTokens(storage).Where(token => Clauses.Contains(token.Value))
+            .SkipWhile(token => token.Value != keyword).Select(token => token.Index)
+            .Concat([storage.Length, storage.Length]).ToList();
+        return (storage[..starts[0]], storage[starts[0]..starts[1]], storage[starts[1]..]);
+    }
+
+    /// <summary>Whether its definition names a column anywhere but in that column's own declaration.</summary>
+    public bool RefersTo(string column) => Tokens(string.Join(' ', Parts.Items) + Parts.Storage)
+        .Count(token => IsNameOf(token, column)) > 1;
+
+    public bool ExpiresBy(string column) =>
+        Tokens(SplitAt(Entry.Engine, "TTL").Clause).Exists(token => IsNameOf(token, column));
 
     public int IndexOf(string column) => _indexes.GetValueOrDefault(column, -1);
 
@@ -96,6 +133,8 @@ internal sealed partial class Table
                 + $"{computed.Name}, whose value a later change cannot repeat",
                 "create it with an expression over the source's columns in that place, such as lower(email)");
     }
+
+    private static bool IsNameOf(string token, string column) => token is not ['\'', ..] && Unquoted(token) == column;
 
     private string? ProblemWith(IReadOnlyList<string> key)
     {

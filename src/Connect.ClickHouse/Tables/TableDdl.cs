@@ -102,36 +102,8 @@ internal sealed class TableDdl(Session session, Action<Finding>? found)
     public Task<Table> CreateLikeAsync(string name, Table model, CancellationToken cancellation) =>
         RunAsync("CREATE TABLE", name, $"AS {session.Qualified(model.Name)}", cancellation);
 
-    /// <summary>
-    /// Creates a table like another, with wider types for columns of its keys, which ALTER TABLE cannot change. Returns
-    /// null if there are none, or if ClickHouse refuses. A replicated engine's text would name the model's replicas.
-    /// </summary>
-    public async Task<Table?> TryCreateWiderAsync(
-        string name, Table model, List<SourceColumn> widened, CancellationToken cancellation)
-    {
-        if (widened is [] || model.Engine != "ReplacingMergeTree"
-            || model.Entry.Creation.Split(" (`", 2) is not [_, var rest])
-            return null;
-        var definition = $"(`{rest}";
-        foreach (var (column, old) in widened.Join(model.All, it => it.Name, it => it.Name, (now, old) => (now, old)))
-        {
-            var start = $"{Quoted(old.Name)} {old.Type} ";
-            if (Items(definition[1..]).Find(it => it.StartsWith(start, StringComparison.Ordinal)) is not { } item)
-                return null;
-            var clauses = item[start.Length..]
-                .Replace(Literal(old.Comment), Literal(column.ToComment(old.Comment)), StringComparison.Ordinal);
-            definition = definition.Replace(
-                item, $"{Quoted(old.Name)} {column.FullType} {clauses}", StringComparison.Ordinal);
-        }
-        try
-        {
-            return await RunAsync("CREATE TABLE", name, definition, cancellation);
-        }
-        catch (ConnectorException e) when (e.ServerError == ServerError.Other)
-        {
-            return null;
-        }
-    }
+    public Task<Table> CreateAsync(string name, Successor successor, CancellationToken cancellation) =>
+        RunAsync("CREATE TABLE", name, successor.Definition(), cancellation);
 
     public async Task<Table> AlterAsync(Table table, IEnumerable<string> clauses, CancellationToken cancellation)
     {
@@ -205,7 +177,7 @@ internal sealed class TableDdl(Session session, Action<Finding>? found)
     public static string Modification(ColumnEntry present, SourceColumn column) =>
         $"MODIFY COLUMN {Definition(column, column.FullType, present.Comment)}";
 
-    private static string Definition(SourceColumn column, string type, string comment = "") =>
+    public static string Definition(SourceColumn column, string type, string comment = "") =>
         $"{Quoted(column.Name)} {type} COMMENT {Literal(column.ToComment(comment))}";
 
     private async Task<Table> RunAsync(string verb, string name, string rest, CancellationToken cancellation)

@@ -41,7 +41,7 @@ internal sealed class TableLayout(BigQuerySettings settings)
         if (present is null)
             Tables.Arrange(resource, settings.Config, byIngestion: false);
         else
-            Inherit(resource, present);
+            Inherit(resource, present, table);
         if (resource["clustering"] is null && (present is null || !Extends(resource, present)))
             ClusterByKey(resource, table);
         return resource;
@@ -56,21 +56,38 @@ internal sealed class TableLayout(BigQuerySettings settings)
         && (present.Type == wanted.Type || (present.Type, wanted.Type) is ("DATETIME", "TIMESTAMP")
             or ("NUMERIC" or "BIGNUMERIC", "INT64" or "BIGNUMERIC") or ("JSON" or "GEOGRAPHY", "STRING"));
 
-    /// <summary>Partitions and clusters stay while their columns do. Those by the key follow the key.</summary>
-    private static void Inherit(JsonObject resource, JsonObject present)
+    /// <summary>The names of the columns in a table's partitions or clusters.</summary>
+    private static List<JsonNode> NamesIn(JsonNode option) =>
+        [.. (option["fields"] as IEnumerable<JsonNode?> ?? [option["field"]]).OfType<JsonNode>()];
+
+    private static bool IsByKey(JsonNode option, JsonObject present) => option["fields"] is JsonArray names
+        && names.All(name => new Column(Find(FieldsOf(present), $"{name}")).RepeatsKey);
+
+    /// <summary>Partitions and clusters follow their columns' names. Those by the key follow the key.</summary>
+    private void Inherit(JsonObject resource, JsonObject present, SinkTable table)
     {
-        foreach (var name in KeptOptions.Concat(Arrangements.Where(name => HasColumnsOf(present[name]))))
+        foreach (var name in KeptOptions.Concat(Arrangements))
         {
-            if (present[name] is { } option)
-                resource[name] = option.DeepClone();
+            if (present[name] is not { } option || (Arrangements.Contains(name) && IsByKey(option, present)))
+                continue;
+            var kept = resource[name] = option.DeepClone();
+            foreach (var column in Arrangements.Contains(name) ? NamesIn(kept) : [])
+                column.ReplaceWith(SuccessorOf($"{column}", resource, present, table));
         }
+    }
 
-        bool HasColumnsOf(JsonNode? option) => option?["fields"] is JsonArray names
-            ? names.All(IsSame) && !names.All(name => new Column(Find(FieldsOf(present), $"{name}")).RepeatsKey)
-            : IsSame(option?["field"]);
-
-        bool IsSame(JsonNode? name) =>
-            JsonNode.DeepEquals(Find(FieldsOf(resource), $"{name}"), Find(FieldsOf(present), $"{name}"));
+    private string? SuccessorOf(string column, JsonObject resource, JsonObject present, SinkTable table)
+    {
+        var renamed = (table.Known?.Renamed ?? []).Where(it => it.Value.Select(settings.ColumnOf).Contains(column));
+        var successor = renamed.Select(it => settings.ColumnOf(it.Key)).Prepend(column)
+            .Select(name => Find(FieldsOf(resource), name)).FirstOrDefault(field => field is not null);
+        return successor is not null && new Column(successor).Type == new Column(Find(FieldsOf(present), column)).Type
+            ? (string?)successor["name"]
+            : throw new ConnectorException(
+                $"table {settings.TableOf(table.Topic)} is partitioned or clustered by column {column}, which the "
+                + "source has dropped or retyped, so a copy would lose that layout",
+                "create the table again with a layout of the source's present columns, or drop it. Then run "
+                + Remedy.Resume(settings.Config.Name));
     }
 
     private JsonArray FieldsFor(SinkTable table)

@@ -105,7 +105,7 @@ internal sealed class Drops(
         var kept = rows == 0 ? new KeptTable() : Surviving(table, rows);
         var hasOldKeys = rows != 0 && known.Of(name)?.HasOldKeys == true;
         if (hasOldKeys && (usersColumns is not null || (Kept.Of(name) is not null && Asks)))
-            throw Obstacle(table, rows, "its key has changed, so the rows and values that only the target has would "
+            throw Refusal(table, rows, "its key has changed, so the rows and values that only the target has would "
                 + "be lost");
         if (Kept.Of(name) is not null)
             await Kept.SetAsync(name, kept, cancellation);
@@ -191,7 +191,7 @@ internal sealed class Drops(
         var reused = kept.Columns.Where(column => known.Of(name)?.Ids.ContainsKey(column) == true).ToList();
         var replaced = (kept with { HasRows = false, Columns = reused }).Describe(name);
         if ((kept.IsWhole || reused is not []) && Asks)
-            throw Obstacle(table, rows, $"the source has a new {replaced}, and the target keeps the dropped one");
+            throw Refusal(table, rows, $"the source has a new {replaced}, and the target keeps the dropped one");
         if (reused is not [])
             Warn("kept_data_replaced", $"the source's new {replaced} replaces the dropped one", "none is needed");
         return kept with
@@ -202,7 +202,7 @@ internal sealed class Drops(
         };
     }
 
-    private TableRefusedException Obstacle(OwnedTable table, long? rows, string reason)
+    private TableRefusedException Refusal(OwnedTable table, long? rows, string reason)
     {
         var name = table.Names.FullName;
         return new(name, $"a copy of table {name} would replace {TextOf(rows)} in {table.Place}: {reason}")

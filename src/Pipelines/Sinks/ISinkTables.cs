@@ -56,6 +56,15 @@ internal interface ISinkTables
     Task<string?> UsersPartAsync(SinkTable table, bool allowsDrops, CancellationToken cancellation) =>
         Task.FromResult<string?>(null);
 
+    /// <summary>
+    /// Before a migration or a copy: finds something of the user's, such as a view or a TTL, that depends on a column
+    /// which the source has renamed or dropped, and that cannot follow. It changes nothing.
+    /// </summary>
+    /// <param name="table">As it is to become.</param>
+    /// <param name="isInPlace">Whether a copy writes the present table, to keep its rows or columns.</param>
+    Task<Obstacle?> ObstacleAsync(SinkTable table, bool isInPlace, CancellationToken cancellation) =>
+        Task.FromResult<Obstacle?>(null);
+
     /// <summary>Whether a table's loads follow <see cref="LoadOrder.ContinuesFrom"/>. The table may not exist yet.
     /// </summary>
     Task<bool> LoadsInPartsAsync(SinkTable table, CancellationToken cancellation) => Task.FromResult(false);
@@ -114,6 +123,10 @@ internal interface ISinkTables
     /// <param name="table">It has only its names.</param>
     Task<long?> NextVersionAsync(SinkTable table, CancellationToken cancellation) => Task.FromResult<long?>(null);
 }
+
+/// <param name="Reason">A clause about the target's table.</param>
+/// <param name="Fix">What the user does before the pipeline is resumed.</param>
+internal sealed record Obstacle(string Reason, string Fix);
 
 /// <summary>One load of one table. Calls are not concurrent. Disposal waits for no server.</summary>
 internal interface ITableLoad : IAsyncDisposable

@@ -6,6 +6,7 @@ using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Sinks;
 
@@ -32,7 +33,32 @@ internal sealed partial class SinkTarget
         var retention = await Rules.Drops.RetentionAsync(Owned(table), columns, order, cancellation);
         ReportUsersColumns(table, columns);
         var keepsRows = retention.KeepsRows || await KeepsUsersRowsAsync(described, retention, order, cancellation);
+        var wanted = WithNotes(_records.Describe(described), table) with { RetainedColumns = retention.Columns };
+        await RequireNoObstacleAsync(table, wanted, isInPlace: keepsRows || retention.Columns is not [], cancellation);
         return keepsRows ? retention with { KeepsRows = true } : retention;
+    }
+
+    /// <summary>Call it when a migration is taken, also if the target keeps the columns that it drops.</summary>
+    private Task RequireNoObstacleAsync(
+        JournalTable table, Migration migration, ChangeEntry change, CancellationToken cancellation)
+    {
+        var takesNames = migration.Changes.HasFlag(Alterations.RenameColumn) || migration.Dropped.Any();
+        return !takesNames || migration.After is null || SharesTables || Rules.WhyOutdated(table.FullName) is not null
+            ? Task.CompletedTask
+            : RequireNoObstacleAsync(table, WithNotes(_records.Describe(table, migration.Table, change.Record), table),
+                isInPlace: false, cancellation);
+    }
+
+    private async Task RequireNoObstacleAsync(
+        JournalTable table, SinkTable wanted, bool isInPlace, CancellationToken cancellation)
+    {
+        if (Tables is not { } tables || await tables.ObstacleAsync(wanted, isInPlace, cancellation) is not { } found)
+            return;
+        throw new TableRefusedException(
+            table.FullName, $"{PlaceOf(table)} in the target cannot follow table {table.FullName}: {found.Reason}")
+        {
+            Remedy = $"{found.Fix}. Then run " + Remedy.Resume(_context.Config.Name),
+        };
     }
 
     private async Task<bool> KeepsUsersRowsAsync(

@@ -147,6 +147,7 @@ internal sealed partial class SinkTarget : ITarget
             var alters = await Rules.TakeAsync(migration, cancellation);
             if (renames)
                 await RenameAsync(table, migration, changes.Skip(start), cancellation);
+            await RequireNoObstacleAsync(table, migration, changes[i], cancellation);
             if (!alters)
                 continue;
             await ClaimAsync(table, cancellation);

@@ -1,5 +1,7 @@
+using System.Text.RegularExpressions;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Sinks.Stores;
+using Millrace.Integration.Sinks.Warehouses;
 
 namespace Millrace.Integration.Pipelines;
 
@@ -33,6 +35,92 @@ public sealed class StoreLayoutTests(Servers servers)
 
         Task<string> LayoutAsync(string table) =>
             target.QueryAsync($"SELECT engine_full FROM system.tables WHERE name = '{table}'");
+    }
+
+    [Fact]
+    public async Task ClickHouseKeepsItsDefinitionUnderNewNamesAndANewKey()
+    {
+        await using var target = await StoreTarget.StartAsync(new ClickHouseTarget());
+        await using var scene = await StepScene.StartAsync(servers, Schema);
+        await target.QueryAsync(DefinitionOf("orders", "made", "name", "id"));
+        await scene.ReplicateAsync(target.UrlOf());
+
+        await scene.ChangeAsync(
+            "ALTER TABLE orders RENAME made TO \"seen at\"; ALTER TABLE orders RENAME name TO title");
+        await RequireAsync("id");
+        await scene.ChangeAsync("ALTER TABLE orders DROP CONSTRAINT orders_pkey, ADD PRIMARY KEY (id, title)");
+        await RequireAsync("id, title");
+        await scene.CommandAsync(0, "delete");
+
+        async Task RequireAsync(string key)
+        {
+            await target.QueryAsync(DefinitionOf("model", "`seen at`", "title", key));
+            Assert.Equal(await ShownAsync("model"), await ShownAsync("orders"));
+        }
+
+        async Task<string> ShownAsync(string table) => Regex.Replace(
+            await target.QueryAsync($"SELECT create_table_query FROM system.tables WHERE name = '{table}' FORMAT Raw"),
+            $@" COMMENT '\[millrace.*?\]'|copy\.{table}", "");
+
+        static string DefinitionOf(string table, string day, string name, string key) => $"""
+            CREATE OR REPLACE TABLE {table} (id Int32, {name} LowCardinality(String), {day} Date CODEC(Delta, ZSTD),
+                _version UInt64, _is_deleted UInt8, INDEX by_text lower({name}) TYPE bloom_filter,
+                PROJECTION sorted (SELECT * ORDER BY {name})) ENGINE = ReplacingMergeTree(_version, _is_deleted)
+            PARTITION BY toYear({day}) ORDER BY ({day}, {key}) TTL {day} + INTERVAL 50 YEAR
+            SETTINGS deduplicate_merge_projection_mode = 'rebuild', index_granularity = 512 COMMENT 'made name'
+            """;
+    }
+
+    [Fact]
+    public async Task ClickHouseStopsBeforeItLosesAViewATtlOrAnIndex()
+    {
+        await using var target = await StoreTarget.StartAsync(new ClickHouseTarget());
+        await using var scene = await StepScene.StartAsync(servers, $"{Schema}; ALTER TABLE orders ADD n int");
+        await scene.ReplicateAsync(target.UrlOf());
+        await target.QueryAsync("CREATE VIEW names AS SELECT upper(name) FROM orders FINAL");
+        await target.QueryAsync("CREATE VIEW ids AS SELECT id, count(*) FROM orders FINAL GROUP BY id");
+        await target.QueryAsync("ALTER TABLE orders ADD INDEX by_n n + 1 TYPE minmax");
+        await target.QueryAsync("ALTER TABLE orders MODIFY TTL made + INTERVAL 50 YEAR");
+
+        await FollowRemedyAsync("ALTER TABLE orders RENAME name TO title", "DROP VIEW `copy`.`names`");
+        await scene.Source.RunAsync("ALTER TABLE orders ALTER n TYPE text");
+        Assert.Contains("so a copy would lose it", await scene.CommandAsync(1, "verify"));
+        Assert.Contains("by_n", await target.QueryAsync("SHOW CREATE TABLE orders"));
+        await target.QueryAsync("ALTER TABLE orders DROP INDEX by_n");
+        await scene.CommandAsync(0, "resume");
+        await scene.CommandAsync(0, "verify");
+        await FollowRemedyAsync("ALTER TABLE orders DROP made; INSERT INTO orders VALUES (2, 'Mouse')",
+            "ALTER TABLE `copy`.`orders` REMOVE TTL");
+
+        Assert.Equal("1\t1\n2\t1", await target.QueryAsync("SELECT * FROM ids ORDER BY id"));
+        await scene.CommandAsync(0, "delete");
+
+        async Task FollowRemedyAsync(string migration, string remedy)
+        {
+            await scene.Source.RunAsync(migration);
+            Assert.Contains(remedy, await scene.CommandAsync(1, "verify"));
+            await target.QueryAsync(remedy);
+            await scene.CommandAsync(0, "resume");
+            await scene.CommandAsync(0, "verify");
+        }
+    }
+
+    [Fact(Explicit = true)]
+    public async Task BigQueryKeepsItsPartitionsUnderANewNameOrStops()
+    {
+        await using var fake = new FakeBigQuery();
+        await fake.StartAsync();
+        await using var scene = await StepScene.StartAsync(servers, Schema);
+        await scene.ReplicateAsync($"bigquery://:{Uri.EscapeDataString(fake.Properties["keyfile"])}@shop-1/data"
+            + $"?bigquery.endpoint={fake.Url}&mergeIntervalMs=100&timestampPartitionFieldName=made");
+
+        await scene.ChangeAsync("ALTER TABLE orders RENAME made TO seen");
+        await scene.Source.RunAsync("ALTER TABLE orders ALTER seen TYPE text");
+
+        Assert.Contains("would lose that layout", await scene.CommandAsync(1, "verify"));
+        lock (fake.Gate)
+            Assert.Equal("seen", (string?)fake.Sql.Tables["orders"].Resource["timePartitioning"]?["field"]);
+        await scene.CommandAsync(0, "delete");
     }
 
     [Fact]
