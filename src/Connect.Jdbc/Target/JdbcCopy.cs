@@ -78,6 +78,8 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
         {
             var (fullName, name) = (table.Table.Names.FullName, NameOf(table));
             var exists = present.ContainsKey(catalog.KeyOf(name));
+            await target.Context.Kept.AdmitSuccessorAsync(fullName, $"{name}",
+                async () => exists && await Database.HasRowsAsync(name, cancellation), cancellation);
             if (exists && order.Archives.Contains(fullName) && GetsOtherKeys(fullName)
                 && await Database.HasRowsAsync(name, cancellation))
                 throw await new SchemaEditor(Database, target.Context)

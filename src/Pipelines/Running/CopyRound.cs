@@ -248,7 +248,7 @@ internal sealed class CopyRound(TargetCursor cursor, RetainedRows retained, Copy
         retained.Finish();
         await copy.FinishAsync(cancellation);
         if (_parts.Kept is { } dropped)
-            await dropped.CopiedAsync(plan.Names.Concat(plan.Gone), cancellation);
+            await dropped.CopiedAsync([.. plan.Names, .. plan.Gone], cancellation);
         if (cursor.State.Revision != revision)
             return;
         cursor.State = plan.Finished(cursor.State);

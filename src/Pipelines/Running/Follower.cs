@@ -299,6 +299,7 @@ internal sealed class Follower(TargetCursor cursor)
             return false;
         _repairsAt = _time.GetTimestamp();
         cursor.TakeRepairs();
+        cursor.OrderSuccessors();
         if (_target.AwaitsCopy || (_time.GetElapsedTime(_lostAt) >= LostInterval && Idle?.TakeCheck() != false))
         {
             await FindLostAsync(cursor, cancellation);

@@ -77,20 +77,22 @@ internal sealed class TargetCursor(
         return !ReferenceEquals(before, State);
     }
 
-    /// <param name="mayOverlap">See <see cref="ITarget.BeginWriteAsync"/>.</param>
-    public async Task WriteAsync(IReadOnlyList<ChangeEntry> changes, bool mayOverlap, CancellationToken cancellation)
+    /// <summary>Orders a copy of each collection that has taken the name of a dropped one.</summary>
+    public void OrderSuccessors()
     {
-        if (changes.Count == 0)
-            return;
-        await RequireWritableAsync(changes, cancellation);
-        progress.Await("the target to take changes");
-        await (mayOverlap ? parts.Target.BeginWriteAsync(changes, cancellation)
-            : parts.Target.WriteAsync(changes, cancellation));
-        progress.Count(parts.Target.TakeWritten(changes));
+        var tables = parts.Kept?.Succeeded
+            .Where(name => State.Tables.GetValueOrDefault(name)?.Phase is null or TablePhase.Following).ToList();
+        if (tables is [_, ..])
+            State = State.Order(tables, CopyReasons.UnloggedRows.Because("it has the name of a dropped collection"));
     }
+
+    /// <param name="mayOverlap">See <see cref="ITarget.BeginWriteAsync"/>.</param>
+    public async Task WriteAsync(IReadOnlyList<ChangeEntry> changes, bool mayOverlap, CancellationToken cancellation) =>
+        await SendAsync(await WithoutSuccessorsAsync(changes, cancellation), mayOverlap, cancellation);
 
     public async Task CommitAsync(IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
     {
+        changes = await WithoutSuccessorsAsync(changes, cancellation);
         await RequireWritableAsync(changes, cancellation);
         var isNew = !ReferenceEquals(State, Stored);
         List<string> half = isNew && !parts.Target.Abilities.KeepsHistory ? [.. State.HalfMigrated] : [];
@@ -116,6 +118,41 @@ internal sealed class TargetCursor(
     {
         _passed = Position;
         Report(isWhole: true);
+    }
+
+    private async Task SendAsync(IReadOnlyList<ChangeEntry> changes, bool mayOverlap, CancellationToken cancellation)
+    {
+        if (changes.Count == 0)
+            return;
+        await RequireWritableAsync(changes, cancellation);
+        progress.Await("the target to take changes");
+        await (mayOverlap ? parts.Target.BeginWriteAsync(changes, cancellation)
+            : parts.Target.WriteAsync(changes, cancellation));
+        progress.Count(parts.Target.TakeWritten(changes));
+    }
+
+    /// <summary>
+    /// Leaves out the changes of collections that have taken dropped ones' names. The target notes whether it keeps a
+    /// collection when it gets the truncate, so it gets that before the rest. Returns the changes after the last one.
+    /// </summary>
+    private async ValueTask<IReadOnlyList<ChangeEntry>> WithoutSuccessorsAsync(
+        IReadOnlyList<ChangeEntry> changes, CancellationToken cancellation)
+    {
+        if (parts.Kept is not { KeepsCollections: true } kept)
+            return changes;
+        var rest = new List<ChangeEntry>(changes.Count);
+        foreach (var change in changes)
+        {
+            if (await kept.PassesOverAsync(change, cancellation))
+                continue;
+            rest.Add(change);
+            var isTruncate = change is { Table: not null, Row: null, Migration: null, Record.KeyBytes.IsNull: true };
+            if (!isTruncate)
+                continue;
+            await SendAsync(rest, mayOverlap: false, cancellation);
+            rest = [];
+        }
+        return rest;
     }
 
     private void Report(bool isWhole)

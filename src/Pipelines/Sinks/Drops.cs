@@ -99,6 +99,8 @@ internal sealed class Drops(
             await Kept.KeepAsync(name, inherited, cancellation);
             await Kept.SetAsync(former, null, cancellation);
         }
+        await Kept.AdmitSuccessorAsync(
+            name, table.Place, async () => await count(table, cancellation) != 0, cancellation);
         if (Kept.Of(name) is null && !order.Of(name).KeepsExtraRows && usersColumns is null or [])
             return Retention.None;
         var rows = await count(table, cancellation);

@@ -27,21 +27,44 @@ internal sealed record KeptTable
     }
 }
 
-internal sealed record SkippedTruncate(JournalTable Table, byte[]? Value);
+internal sealed record SkippedTruncate(JournalTable Table, byte[]? Value)
+{
+    /// <summary>Its place in the journal; 0 if a release before 0.7.0 has stored it.</summary>
+    public long Offset { get; init; }
+
+    /// <summary>Orders it among the changes of another journal, whose offsets begin again.</summary>
+    public DateTimeOffset Time { get; init; }
+
+    /// <summary>Whether changes of a new collection of this name were passed over, so that it needs a copy.</summary>
+    public bool HasSuccessor { get; init; }
+
+    public bool Precedes(ChangeEntry change) =>
+        change.Offset > Offset || (change.Row?.Time ?? change.Record.Timestamp) > Time;
+}
 
 /// <summary>
 /// Remembers what the source has dropped and the target keeps. Owned by one session.
 /// 1. An entry is durable before the target's position passes its drop, and the status has a warning for each.
 /// 2. Once the user allows drops, a copy of each entry's table removes the data, and then the entry.
+/// 3. Outside an archive, a dropped collection's table gets nothing of a later collection of its name.
 /// </summary>
 internal sealed class KeptData(TargetContext context)
 {
     private const string Note = "kept", FindingName = "dropped_data_kept";
 
     private Dictionary<string, KeptTable> _tables = [];
+    private bool? _keepsCollections;
 
     /// <summary>The entries whose data the user now wants deleted, by their tables' full names.</summary>
     public Dictionary<string, KeptTable> Released => IsReleased ? _tables : [];
+
+    /// <summary>Whether a truncate leaves the documents of a dropped collection in the target.</summary>
+    public bool KeepsCollections => _keepsCollections ??= context.Source?.HasDocuments == true
+        && context.Deletions.Decide(Removal.DroppedTable) == Verdict.Keep;
+
+    /// <summary>The full names of the dropped collections whose successors need a copy.</summary>
+    public IEnumerable<string> Succeeded =>
+        _tables.Where(it => it.Value.Truncate is { HasSuccessor: true }).Select(it => it.Key);
 
     /// <summary>The end of a remedy that offers to delete.</summary>
     public Remedy Consent => "run " + Remedy.Command(RemedyCommand.Alter, context.Config.Name, ReleasingOptions)
@@ -120,11 +143,43 @@ internal sealed class KeptData(TargetContext context)
         Report();
     }
 
-    /// <summary>Forgets the released data of the tables that a copy has covered.</summary>
-    public async Task CopiedAsync(IEnumerable<string> tables, CancellationToken cancellation)
+    /// <summary>Forgets the released data of the tables that a copy has covered, and the successors that are gone.
+    /// </summary>
+    public async Task CopiedAsync(IReadOnlyList<string> tables, CancellationToken cancellation)
     {
         foreach (var table in tables.Intersect(Released.Keys).ToList())
             await SetAsync(table, null, cancellation);
+        foreach (var table in tables.Intersect(Succeeded).ToList())
+            await NoteSuccessorAsync(table, exists: false, cancellation);
+    }
+
+    /// <summary>Returns whether a change is left to a copy, because its collection has a dropped one's name.</summary>
+    public async ValueTask<bool> PassesOverAsync(ChangeEntry change, CancellationToken cancellation)
+    {
+        if (change.Table is not { FullName: var name } || DropOf(name) is not { } drop || !drop.Precedes(change))
+            return false;
+        if (!drop.HasSuccessor)
+            await NoteSuccessorAsync(name, exists: true, cancellation);
+        return true;
+    }
+
+    /// <summary>Before a table's copy: lets a collection take the place of a dropped one that has left no rows.
+    /// </summary>
+    /// <param name="place">The table's name in the target.</param>
+    /// <exception cref="TableRefusedException">It has left rows, so the user must decide.</exception>
+    public async Task AdmitSuccessorAsync(
+        string table, string place, Func<Task<bool>> hasRows, CancellationToken cancellation)
+    {
+        if (DropOf(table) is null)
+            return;
+        if (await hasRows())
+            throw new TableRefusedException(
+                table, $"the source has a new collection {table}, and the target keeps the dropped one in {place}")
+            {
+                Remedy = "rename that table in the target, or save and drop it. Then run "
+                    + Remedy.Resume(context.Config.Name) + ". Or " + Consent,
+            };
+        await SetAsync(table, null, cancellation);
     }
 
     /// <summary>The released truncates of collections that are still gone, so that no copy empties them.</summary>
@@ -152,8 +207,9 @@ internal sealed class KeptData(TargetContext context)
         if (verdict == Verdict.Ask)
             throw Refusal(name, Removal.DroppedTable,
                 $"the source has dropped or renamed {name}, which would empty its table in the target");
+        var skipped = DropOf(name) ?? new(table, record.Value) { Offset = record.Offset, Time = record.Timestamp };
         if (verdict == Verdict.Keep)
-            await KeepAsync(name, new() { HasRows = true, Truncate = new(table, record.Value) }, cancellation);
+            await KeepAsync(name, new() { HasRows = true, Truncate = skipped }, cancellation);
         else if (Of(name) is not null)
             await SetAsync(name, null, cancellation);
         return verdict == Verdict.Delete;
@@ -166,13 +222,23 @@ internal sealed class KeptData(TargetContext context)
         findings.ForEach(context.Found);
     }
 
+    /// <summary>Null unless the target keeps a dropped collection, and no other may join it.</summary>
+    private SkippedTruncate? DropOf(string table) =>
+        _tables.GetValueOrDefault(table)?.Truncate is { } drop && !IsReleased && !Rule.SkipsDeletes ? drop : null;
+
+    private Task NoteSuccessorAsync(string table, bool exists, CancellationToken cancellation) =>
+        _tables[table] is { Truncate: { } drop } kept
+            ? SetAsync(table, kept with { Truncate = drop with { HasSuccessor = exists } }, cancellation)
+            : Task.CompletedTask;
+
     private TableRefusedException Refusal(string table, Removal removal, string problem) =>
         new(table, problem) { Remedy = "save what you need of it, and " + ConsentTo(removal) };
 
     private Finding FindingOf(string table, KeptTable kept)
     {
         var problem = $"the target keeps {kept.Describe(table)}, which the source has dropped"
-            + (kept is { IsWhole: false, HasRows: true } ? ". No copy deletes rows of this table" : "")
+            + (DropOf(table) is not null ? ". The pipeline stops if the source uses that name again"
+                : kept is { IsWhole: false, HasRows: true } ? ". No copy deletes rows of this table" : "")
             + (kept is { IsWhole: false, Columns: not [] } ? ". A row can lose such a value when it is updated" : "");
         return new(FindingName, problem, "none is needed. Otherwise " + Consent)
         {

@@ -23,8 +23,12 @@ internal sealed class Exemptions(TargetContext context, SourceScheme source)
         await notes.ReadAsync(CutoverMark.Note, cancellation) is { Length: > 0 }
         || await notes.ReadAsync(CutoverMark.SafeNote, cancellation) is { Length: > 0 };
 
-    /// <summary>Whether the target keeps rows of a table that the source no longer has.</summary>
-    public bool KeepsRows(string table) => context.Deletions.SkipsDeletes || context.Kept.Of(table)?.HasRows == true;
+    /// <summary>
+    /// Whether the target keeps rows of a table that the source no longer has. Those of a dropped collection do not
+    /// belong among its successor's.
+    /// </summary>
+    public bool KeepsRows(string table) =>
+        context.Deletions.SkipsDeletes || context.Kept.Of(table) is { HasRows: true, Truncate: null };
 
     /// <summary>Why the target need not have a table's rows as the source has them; null if it must.</summary>
     public string? Of(string table)

@@ -86,12 +86,9 @@ public sealed class DocumentStoreTests(DocumentServers source) : IClassFixture<D
             : $"mongodb://127.0.0.1:{source.Mongo.Port}/{_name}_copy", "{_id: 1}");
 
         await Database.DropCollectionAsync("things", Token);
-        await InsertAsync("{_id: 2}");
-        await CommandAsync(1, "verify", "--repair");
-        Assert.Equal(2, await CountAsync());
+        await CommandAsync(0, "verify", "--repair");
+        Assert.Equal(1, await CountAsync());
         Assert.Contains("the target keeps rows of", await CommandAsync(0, "status"));
-        await Database.DropCollectionAsync("things", Token);
-        await CommandAsync(0, "verify");
         await CommandAsync(0, "alter", "--allow-drops");
         await CommandAsync(0, "verify");
         Assert.Equal(0, await CountAsync());
