@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Mongo.Events;
 using MongoDB.Bson;
@@ -13,10 +14,17 @@ namespace Millrace.Connect.Mongo.Source;
 internal sealed record CatalogEntry(SourceTable Table, string Type, bool? HasImages);
 
 /// <summary>Lists the collections within capture.scope.</summary>
-internal static class Catalog
+internal static partial class Catalog
 {
-    public static bool IsSystem(string database, string collection) =>
-        database is "admin" or "config" or "local" || collection.StartsWith("system.", StringComparison.Ordinal);
+    /// <summary>
+    /// Matches the collections that the server fills and then renames: for $out and mapReduce, for a rename between
+    /// databases, and for convertToCapped. It also moves a collection out of the way under such a name.
+    /// </summary>
+    private const string WorkPattern = @"^tmp(\.agg_out\.[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+        + @"|[0-9A-Za-z]{5}\.(create|rename|renameCollection|convertToCapped\..+))$";
+
+    public static bool IsSystem(string database, string collection) => database is "admin" or "config" or "local"
+        || collection.StartsWith("system.", StringComparison.Ordinal) || WorkName().IsMatch(collection);
 
     public static async Task<List<CatalogEntry>> ReadAsync(
         MongoServer server, CaptureScope scope, CancellationToken cancellation)
@@ -63,4 +71,7 @@ internal static class Catalog
             Encoding.UTF8.GetString(RawFields.Find(bson, "type"u8).Text),
             RawFields.Find(images.Document, "enabled"u8).Value is [1]);
     }
+
+    [GeneratedRegex(WorkPattern)]
+    private static partial Regex WorkName();
 }
