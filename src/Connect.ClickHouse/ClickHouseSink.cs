@@ -71,7 +71,7 @@ public sealed partial class ClickHouseSink : ISink, IScratchTarget, IClaimingSin
     {
         using var session = new Session(config);
         var offsets = session.Qualified(new OffsetTable(session).Name);
-        await session.RunAsync($"DROP TABLE IF EXISTS {offsets}", cancellation);
+        await session.DefineAsync($"DROP TABLE IF EXISTS {offsets}", cancellation);
     }
 
     IClaimStore IClaimingSink.ClaimsOf(ConnectorConfig config) => new ClaimRows(new Session(config));

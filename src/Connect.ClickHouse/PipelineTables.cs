@@ -174,7 +174,7 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
         try
         {
             var name = session.Qualified(session.Settings.TableOf(renamed.Topic));
-            await session.RunAsync($"RENAME TABLE {session.Qualified(old.Name)} TO {name}", cancellation);
+            await session.DefineAsync($"RENAME TABLE {session.Qualified(old.Name)} TO {name}", cancellation);
             return true;
         }
         catch (ConnectorException e) when (e.ServerError == ServerError.Other)
@@ -303,7 +303,7 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
     {
         var (from, to) = (session.Qualified(staged), session.Qualified(name));
         var old = await ddl.Catalog.FindAsync(name, cancellation);
-        await session.RunAsync(
+        await session.DefineAsync(
             old is null ? $"RENAME TABLE IF EXISTS {from} TO {to}" : $"EXCHANGE TABLES {from} AND {to}", cancellation);
         await ddl.DropAsync(staged, cancellation);
     }

@@ -1,4 +1,5 @@
 using ClickHouse.Driver;
+using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.ClickHouse.Sessions;
 
@@ -28,6 +29,10 @@ internal static class ServerErrors
 
     public static bool IsOfView(Exception failure) =>
         failure.GetBaseException().Message.Contains("while pushing to view", StringComparison.Ordinal);
+
+    /// <summary>Whether a statement is accepted, and only the wait for the replicas has ended.</summary>
+    public static bool IsOfWait(SinkUnavailableException failure) =>
+        failure.InnerException is ClickHouseServerException { ErrorCode: 341 };
 
     public static bool IsOfUnknownSetting(Exception failure) =>
         failure.InnerException is ClickHouseServerException { ErrorCode: 115 };

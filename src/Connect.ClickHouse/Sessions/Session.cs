@@ -23,6 +23,7 @@ internal sealed class Session : IDisposable
 
     private readonly HttpClient _http;
     private readonly ClickHouseClient _client;
+    private bool? _waitsForInactive;
 
     public Session(ConnectorConfig config)
     {
@@ -48,11 +49,18 @@ internal sealed class Session : IDisposable
     public string Qualified(string table) => $"{SqlText.Quoted(DatabaseName)}.{SqlText.Quoted(table)}";
 
     /// <summary>Runs a statement, and returns its output.</summary>
-    public Task<byte[]> RunAsync(string sql, CancellationToken cancellation)
+    public Task<byte[]> RunAsync(string sql, CancellationToken cancellation) => RunAsync(sql, [], cancellation);
+
+    /// <summary>
+    /// Runs DDL. By default a Replicated database waits for all replicas, and fails after minutes if one is down. A
+    /// server before 24.3 cannot be told otherwise.
+    /// </summary>
+    public async Task DefineAsync(string sql, CancellationToken cancellation)
     {
-        var text = Encoding.UTF8.GetBytes(sql);
-        var isLong = text.Length >= DefaultMaxQuerySize;
-        return PostAsync(text, isLong ? new() { ["max_query_size"] = text.Length + 1 } : [], cancellation);
+        const string OutputMode = "distributed_ddl_output_mode";
+        _waitsForInactive ??= !Settings.OfRequests.ContainsKey(OutputMode) && await ScalarAsync<bool>(
+            $"toBool({SqlText.Version} >= [24, 3] AND getSetting('{OutputMode}') = 'throw')", rest: "", cancellation);
+        await RunAsync(sql, _waitsForInactive == true ? new() { [OutputMode] = "none_only_active" } : [], cancellation);
     }
 
     /// <summary>Runs an ALTER TABLE without SETTINGS, and waits until the active replicas have applied it.</summary>
@@ -61,7 +69,7 @@ internal sealed class Session : IDisposable
         const string Waits = "alter_sync = 2, mutations_sync = 2, replication_wait_for_inactive_replica_timeout = 0";
         try
         {
-            await RunAsync($"{sql} SETTINGS {Waits}", cancellation);
+            await DefineAsync($"{sql} SETTINGS {Waits}", cancellation);
         }
         catch (SinkUnavailableException e) when (e.InnerException is ClickHouseServerException refusal
             && ServerErrors.KindOf(refusal) == ServerError.InactiveReplicas)
@@ -141,6 +149,14 @@ internal sealed class Session : IDisposable
         {
             throw new ConnectorException(wrong);
         }
+    }
+
+    private Task<byte[]> RunAsync(string sql, Dictionary<string, object> settings, CancellationToken cancellation)
+    {
+        var text = Encoding.UTF8.GetBytes(sql);
+        if (text.Length >= DefaultMaxQuerySize)
+            settings["max_query_size"] = text.Length + 1;
+        return PostAsync(text, settings, cancellation);
     }
 
     private async Task<byte[]> PostAsync(

@@ -5,6 +5,9 @@ namespace Millrace.Connect.ClickHouse.Sessions;
 /// <summary>Quotes names and texts, and reads the expressions that ClickHouse's catalog prints.</summary>
 internal static partial class SqlText
 {
+    /// <summary>The server's version as an array of numbers.</summary>
+    public const string Version = "arrayMap(n -> toUInt32OrZero(n), splitByChar('.', version()))";
+
     public static string Quoted(string name) => $"`{Special().Replace(name, @"\$0")}`";
 
     public static string Quoted(IEnumerable<string> names) => string.Join(", ", names.Select(Quoted));

@@ -18,7 +18,7 @@ internal sealed class Catalog(Session session)
         var entries = await session.QueryAsync<TableEntry>($"""
             SELECT uuid AS id, create_table_query AS creation, engine_full AS Engine, sorting_key AS sortingKey,
                 arrayStringConcat(dependencies_table, ', ') AS views,
-                toBool(arrayMap(n -> toUInt32OrZero(n), splitByChar('.', version())) >= [26, 7]) AS hasAllYears
+                toBool({SqlText.Version} >= [26, 7]) AS hasAllYears
             FROM system.tables WHERE {InDatabase} AND name = {Literal(name)}
             """, cancellation);
         if (entries is not [var entry])

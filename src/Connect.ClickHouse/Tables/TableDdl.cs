@@ -53,7 +53,9 @@ internal sealed class TableDdl(Session session, Action<Finding>? found)
         {
             if (columns.Exists(column => table.Find(column.Name) is null))
                 beforeNewColumn?.Invoke();
-            return await AlterAsync(table, Extensions(table, columns), cancellation);
+            var extended = await AlterAsync(table, Extensions(table, columns), cancellation);
+            return columns.TrueForAll(column => extended.Find(column.Name) is not null) ? extended
+                : throw new SinkUnavailableException($"new columns of table {name} have not reached this replica");
         }
         var missing = columns.Select(column => column.Name).Where(column =>
             table.Find(column) is null && !column.StartsWith(SourceColumn.PresencePrefix, StringComparison.Ordinal));
@@ -109,7 +111,16 @@ internal sealed class TableDdl(Session session, Action<Finding>? found)
     {
         if (string.Join(", ", clauses) is not [_, ..] list)
             return table;
-        await session.AlterAsync($"ALTER TABLE {session.Qualified(table.Name)} {list}", cancellation);
+        try
+        {
+            await session.AlterAsync($"ALTER TABLE {session.Qualified(table.Name)} {list}", cancellation);
+        }
+        catch (SinkUnavailableException waited) when (ServerErrors.IsOfWait(waited))
+        {
+            // A replica that is down is reported as a timeout, like one that is slow. This one's definition decides.
+            if ((await RequireAsync(table.Name, cancellation)).Entry.Creation == table.Entry.Creation)
+                throw;
+        }
         return await RequireAsync(table.Name, cancellation);
     }
 
@@ -127,7 +138,7 @@ internal sealed class TableDdl(Session session, Action<Finding>? found)
         }
     }
 
-    public Task DropAsync(string name, CancellationToken cancellation) => session.RunAsync(
+    public Task DropAsync(string name, CancellationToken cancellation) => session.DefineAsync(
         $"DROP TABLE IF EXISTS {session.Qualified(name)} SETTINGS max_table_size_to_drop = 0", cancellation);
 
     public Task DeleteBeforeAsync(Table table, ulong version, CancellationToken cancellation) => session.AlterAsync($"""
@@ -182,7 +193,7 @@ internal sealed class TableDdl(Session session, Action<Finding>? found)
 
     private async Task<Table> RunAsync(string verb, string name, string rest, CancellationToken cancellation)
     {
-        await session.RunAsync($"{verb} {session.Qualified(name)} {rest}", cancellation);
+        await session.DefineAsync($"{verb} {session.Qualified(name)} {rest}", cancellation);
         return await RequireAsync(name, cancellation);
     }
 

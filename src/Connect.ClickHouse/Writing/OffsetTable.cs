@@ -149,7 +149,7 @@ internal sealed class OffsetTable(Session session, string? connector = null) : I
     {
         var storage = (await new Catalog(session).DatabaseAsync(cancellation))
             .StorageOf("ReplacingMergeTree(sequence)", ["connector", "topic", "partition"], deduplicates: true);
-        await session.RunAsync($"""
+        await session.DefineAsync($"""
             CREATE TABLE IF NOT EXISTS {session.Qualified(Name)} (connector String, topic String, partition Int32,
                 sequence UInt64, next Nullable(Int64), pending Nullable(Int64), truncated Int64, text String) {storage}
             """, cancellation);
