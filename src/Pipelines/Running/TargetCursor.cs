@@ -1,4 +1,5 @@
 using Millrace.Connect;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
@@ -120,6 +121,10 @@ internal sealed class TargetCursor(
         Report(isWhole: true);
     }
 
+    /// <summary>Every document has a key. A truncate has none, or one that reads as null.</summary>
+    private static bool IsTruncate(ChangeEntry change) => change is { Table: not null, Row: null, Migration: null }
+        && ChangeEvent.PayloadOf(change.Record.Key) is [] or [(byte)'n', ..];
+
     private async Task SendAsync(IReadOnlyList<ChangeEntry> changes, bool mayOverlap, CancellationToken cancellation)
     {
         if (changes.Count == 0)
@@ -146,8 +151,7 @@ internal sealed class TargetCursor(
             if (await kept.PassesOverAsync(change, cancellation))
                 continue;
             rest.Add(change);
-            var isTruncate = change is { Table: not null, Row: null, Migration: null, Record.KeyBytes.IsNull: true };
-            if (!isTruncate)
+            if (!IsTruncate(change))
                 continue;
             await SendAsync(rest, mayOverlap: false, cancellation);
             rest = [];

@@ -54,7 +54,7 @@ public sealed class InactiveReplicaTests(Servers servers)
     private static string? ErrorOf(string sql, string? outputMode) => sql.Split(' ')[0] switch
     {
         "CREATE" or "ALTER" or "DROP" or "RENAME" or "EXCHANGE" when outputMode != "none_only_active" =>
-            "Code: 159. DB::Exception: Distributed DDL task is not finished on 1 of 2 hosts. (TIMEOUT_EXCEEDED)",
+            "Code: 159. DB::Exception: ReplicatedDatabase DDL task is not finished on 1 of 2 hosts. (TIMEOUT_EXCEEDED)",
         "ALTER" => "Code: 341. DB::Exception: Timeout exceeded while waiting for replicas r2 to process entry log-1",
         _ => null,
     };
