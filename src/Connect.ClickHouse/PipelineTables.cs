@@ -18,6 +18,9 @@ namespace Millrace.Connect.ClickHouse;
 /// </summary>
 internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTables
 {
+    /// <summary>The microseconds of a time in 2001.</summary>
+    private const long MinVersion = 1_000_000_000_000_000;
+
     private readonly ColumnFill _fill = new(session, ddl);
 
     public TargetLimits Limits => ClickHouseScheme.Declared;
@@ -29,11 +32,19 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
         await ddl.Catalog.FindAsync(session.Settings.TableOf(table.Topic), cancellation) is not { } old
         || (old.Entry.Views.Length == 0 && old.All.TrueForAll(it => !it.Places || table.Key.Contains(it.Name)));
 
+    /// <summary>A view would get the overwritten rows twice. A pipeline's versions begin at the time in microseconds.
+    /// </summary>
+    public async Task<bool> PrefersReplacingAsync(SinkTable table, CancellationToken cancellation) =>
+        await ddl.Catalog.FindAsync(session.Settings.TableOf(table.Topic), cancellation)
+            is { Entry.Views.Length: > 0, Version: >= 0 } old
+        && !await session.ScalarAsync<bool>("true", $"FROM {session.Qualified(old.Name)} "
+            + $"WHERE {Quoted(old.Columns[old.Version].Name)} < {Versions.OfRow(MinVersion)} LIMIT 1", cancellation);
+
     public async Task<ITableLoad> BeginLoadAsync(SinkTable table, LoadOrder order, CancellationToken cancellation)
     {
         var name = session.Settings.TableOf(table.Topic);
         if (order.ContinuesFrom is not null)
-            return new TableLoad(session, ddl, name, swap: _ => Task.CompletedTask);
+            return new TableLoad(session, ddl, name, swap: _ => Task.CompletedTask) { WritesInPlace = true };
         await DropStagedAsync(name, cancellation);
         var old = await ddl.Catalog.FindAsync(name, cancellation);
         if (old is not null && table.RetainedColumns is not [])
@@ -45,8 +56,11 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
             ddl.Warn(StoreLayout.NotApplied, StoreLayout.KeptIn(name), StoreLayout.Recreate);
         var staged = old is null && order.IsFirst ? name : $"{StagePrefixOf(name)}{order.Version}";
         var model = old ?? await FormerAsync(order, cancellation);
-        if (table.Row is { } row)
-            await StageAsync(staged, model, SourceColumn.AllOf(row, table.Key), table.Key, order.Layout, cancellation);
+        var columns = table.Row is { } row ? SourceColumn.AllOf(row, table.Key) : null;
+        if (columns is not null && model is not null)
+            await StageAsync(staged, model, columns, table, order.Layout, cancellation);
+        else if (columns is not null)
+            await ddl.CreateAsync(staged, columns, table.Key, former: null, order.Layout, cancellation);
         else if (old is not null)
             await ddl.CreateLikeAsync(staged, old, cancellation);
 
@@ -63,7 +77,8 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
                 return;
             await FeedViewsAsync(staged, name, order, token);
             await SwapAsync(staged, name, token);
-        });
+        })
+        { WritesInPlace = staged == name };
     }
 
     public async Task<string?> ExtendAsync(SinkTable table, StoreLayout? layout, CancellationToken cancellation)
@@ -134,6 +149,13 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
             .Select(it => it.Name).Except(written.SelectMany(it => new[] { it, SourceColumn.PresencePrefix + it }))];
     }
 
+    public async Task<Obstacle?> ObstacleAsync(SinkTable table, bool isInPlace, CancellationToken cancellation) =>
+        table.Row is { } row
+        && await ddl.Catalog.FindAsync(session.Settings.TableOf(table.Topic), cancellation) is { } old
+            ? await new Dependents(session, old, table)
+                .ObstacleAsync(SourceColumn.AllOf(row, table.Key), isInPlace, cancellation)
+            : null;
+
     public async Task<string?> UsersPartAsync(SinkTable table, bool allowsDrops, CancellationToken cancellation) =>
         await ddl.Catalog.FindAsync(session.Settings.TableOf(table.Topic), cancellation) switch
         {
@@ -152,7 +174,7 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
         try
         {
             var name = session.Qualified(session.Settings.TableOf(renamed.Topic));
-            await session.RunAsync($"RENAME TABLE {session.Qualified(old.Name)} TO {name}", cancellation);
+            await session.DefineAsync($"RENAME TABLE {session.Qualified(old.Name)} TO {name}", cancellation);
             return true;
         }
         catch (ConnectorException e) when (e.ServerError == ServerError.Other)
@@ -233,33 +255,35 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
             await ddl.DropAsync(staged, cancellation);
     }
 
-    private async Task StageAsync(string staged, Table? old, List<SourceColumn> columns, IReadOnlyList<string> key,
+    /// <exception cref="ConnectorException">The user's definition of the old table cannot be kept.</exception>
+    private async Task StageAsync(string staged, Table old, List<SourceColumn> columns, SinkTable table,
         StoreLayout? layout, CancellationToken cancellation)
     {
-        if (old is not null)
+        var successor = new Successor(old, columns, table.Key, Dependents.RenamesOf(old, table));
+        if (successor.KeepsNames)
         {
-            var oldKey = old.All.Where(column => column.Source?.IsKey == true).Select(it => it.Name).ToHashSet();
-            var isPreparedByUser = oldKey.Count == 0;
-            if (isPreparedByUser || (oldKey.SetEquals(key) && !columns.Exists(column => old.IsOfEngine(column.Name))))
-            {
-                old.RequireKey(key);
-                var widened = columns.FindAll(column => old.Find(column.Name) is { Places: true } present
-                    && TableDdl.IsOutdated(present, column) && IsWider(column, present));
-                var like = await ddl.TryCreateWiderAsync(staged, old, widened, cancellation)
-                    ?? await ddl.CreateLikeAsync(staged, old, cancellation);
-                if (await ddl.TryAlterAsync(like, TableDdl.Difference(like, columns), cancellation) is not null)
-                    return;
-                await ddl.DropAsync(staged, cancellation);
-            }
-            if (!oldKey.SetEquals(old.Order) || old.HasOwnParts)
-                ddl.Warn("layout_replaced", $"the definition of table {old.Name} in ClickHouse no longer fits the "
-                    + "source, so it is replaced with "
-                    + (layout is null ? "the default one" : "one that follows --order-by and --partition-by")
-                    + $". It was: {old.Entry.Creation}",
-                    "if you had changed that definition yourself, give it your own again with CREATE OR REPLACE "
-                    + "TABLE; the pipeline then fills it");
+            old.RequireKey(table.Key);
+            var like = await ddl.CreateLikeAsync(staged, old, cancellation);
+            if (await ddl.TryAlterAsync(like, TableDdl.Difference(like, columns), cancellation) is not null)
+                return;
+            await ddl.DropAsync(staged, cancellation);
         }
-        await ddl.CreateAsync(staged, columns, key, old, layout, cancellation);
+        try
+        {
+            var adapted = await ddl.CreateAsync(staged, successor, cancellation);
+            await ddl.AlterAsync(adapted, TableDdl.Difference(adapted, columns), cancellation);
+        }
+        catch (ConnectorException refusal) when (refusal.ServerError == ServerError.Other)
+        {
+            await ddl.DropAsync(staged, cancellation);
+            if (old.HasOwnParts || !old.HasDefaultOrder)
+                throw new ConnectorException(
+                    $"your definition of table {old.Name} does not fit the source's present columns, so a copy would "
+                    + $"lose it. {refusal.Problem}",
+                    "remove the part that does not fit with ALTER TABLE, or give the table a new definition with "
+                    + "CREATE OR REPLACE TABLE. Then run " + Remedy.Resume(session.Settings.Config.Name), refusal);
+            await ddl.CreateAsync(staged, columns, table.Key, old, layout, cancellation);
+        }
     }
 
     private async Task FeedViewsAsync(string staged, string name, LoadOrder order, CancellationToken cancellation)
@@ -279,7 +303,7 @@ internal sealed class PipelineTables(Session session, TableDdl ddl) : ISinkTable
     {
         var (from, to) = (session.Qualified(staged), session.Qualified(name));
         var old = await ddl.Catalog.FindAsync(name, cancellation);
-        await session.RunAsync(
+        await session.DefineAsync(
             old is null ? $"RENAME TABLE IF EXISTS {from} TO {to}" : $"EXCHANGE TABLES {from} AND {to}", cancellation);
         await ddl.DropAsync(staged, cancellation);
     }

@@ -53,7 +53,9 @@ internal sealed class TableDdl(Session session, Action<Finding>? found)
         {
             if (columns.Exists(column => table.Find(column.Name) is null))
                 beforeNewColumn?.Invoke();
-            return await AlterAsync(table, Extensions(table, columns), cancellation);
+            var extended = await AlterAsync(table, Extensions(table, columns), cancellation);
+            return columns.TrueForAll(column => extended.Find(column.Name) is not null) ? extended
+                : throw new SinkUnavailableException($"new columns of table {name} have not reached this replica");
         }
         var missing = columns.Select(column => column.Name).Where(column =>
             table.Find(column) is null && !column.StartsWith(SourceColumn.PresencePrefix, StringComparison.Ordinal));
@@ -102,42 +104,23 @@ internal sealed class TableDdl(Session session, Action<Finding>? found)
     public Task<Table> CreateLikeAsync(string name, Table model, CancellationToken cancellation) =>
         RunAsync("CREATE TABLE", name, $"AS {session.Qualified(model.Name)}", cancellation);
 
-    /// <summary>
-    /// Creates a table like another, with wider types for columns of its keys, which ALTER TABLE cannot change. Returns
-    /// null if there are none, or if ClickHouse refuses. A replicated engine's text would name the model's replicas.
-    /// </summary>
-    public async Task<Table?> TryCreateWiderAsync(
-        string name, Table model, List<SourceColumn> widened, CancellationToken cancellation)
-    {
-        if (widened is [] || model.Engine != "ReplacingMergeTree"
-            || model.Entry.Creation.Split(" (`", 2) is not [_, var rest])
-            return null;
-        var definition = $"(`{rest}";
-        foreach (var (column, old) in widened.Join(model.All, it => it.Name, it => it.Name, (now, old) => (now, old)))
-        {
-            var start = $"{Quoted(old.Name)} {old.Type} ";
-            if (Items(definition[1..]).Find(it => it.StartsWith(start, StringComparison.Ordinal)) is not { } item)
-                return null;
-            var clauses = item[start.Length..]
-                .Replace(Literal(old.Comment), Literal(column.ToComment(old.Comment)), StringComparison.Ordinal);
-            definition = definition.Replace(
-                item, $"{Quoted(old.Name)} {column.FullType} {clauses}", StringComparison.Ordinal);
-        }
-        try
-        {
-            return await RunAsync("CREATE TABLE", name, definition, cancellation);
-        }
-        catch (ConnectorException e) when (e.ServerError == ServerError.Other)
-        {
-            return null;
-        }
-    }
+    public Task<Table> CreateAsync(string name, Successor successor, CancellationToken cancellation) =>
+        RunAsync("CREATE TABLE", name, successor.Definition(), cancellation);
 
     public async Task<Table> AlterAsync(Table table, IEnumerable<string> clauses, CancellationToken cancellation)
     {
         if (string.Join(", ", clauses) is not [_, ..] list)
             return table;
-        await session.AlterAsync($"ALTER TABLE {session.Qualified(table.Name)} {list}", cancellation);
+        try
+        {
+            await session.AlterAsync($"ALTER TABLE {session.Qualified(table.Name)} {list}", cancellation);
+        }
+        catch (SinkUnavailableException waited) when (ServerErrors.IsOfWait(waited))
+        {
+            // A replica that is down is reported as a timeout, like one that is slow. This one's definition decides.
+            if ((await RequireAsync(table.Name, cancellation)).Entry.Creation == table.Entry.Creation)
+                throw;
+        }
         return await RequireAsync(table.Name, cancellation);
     }
 
@@ -155,7 +138,7 @@ internal sealed class TableDdl(Session session, Action<Finding>? found)
         }
     }
 
-    public Task DropAsync(string name, CancellationToken cancellation) => session.RunAsync(
+    public Task DropAsync(string name, CancellationToken cancellation) => session.DefineAsync(
         $"DROP TABLE IF EXISTS {session.Qualified(name)} SETTINGS max_table_size_to_drop = 0", cancellation);
 
     public Task DeleteBeforeAsync(Table table, ulong version, CancellationToken cancellation) => session.AlterAsync($"""
@@ -205,12 +188,12 @@ internal sealed class TableDdl(Session session, Action<Finding>? found)
     public static string Modification(ColumnEntry present, SourceColumn column) =>
         $"MODIFY COLUMN {Definition(column, column.FullType, present.Comment)}";
 
-    private static string Definition(SourceColumn column, string type, string comment = "") =>
+    public static string Definition(SourceColumn column, string type, string comment = "") =>
         $"{Quoted(column.Name)} {type} COMMENT {Literal(column.ToComment(comment))}";
 
     private async Task<Table> RunAsync(string verb, string name, string rest, CancellationToken cancellation)
     {
-        await session.RunAsync($"{verb} {session.Qualified(name)} {rest}", cancellation);
+        await session.DefineAsync($"{verb} {session.Qualified(name)} {rest}", cancellation);
         return await RequireAsync(name, cancellation);
     }
 

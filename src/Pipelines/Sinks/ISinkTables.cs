@@ -56,9 +56,24 @@ internal interface ISinkTables
     Task<string?> UsersPartAsync(SinkTable table, bool allowsDrops, CancellationToken cancellation) =>
         Task.FromResult<string?>(null);
 
+    /// <summary>
+    /// Before a migration or a copy: finds something of the user's, such as a view or a TTL, that depends on a column
+    /// which the source has renamed or dropped, and that cannot follow. It changes nothing.
+    /// </summary>
+    /// <param name="table">As it is to become.</param>
+    /// <param name="isInPlace">Whether a copy writes the present table, to keep its rows or columns.</param>
+    Task<Obstacle?> ObstacleAsync(SinkTable table, bool isInPlace, CancellationToken cancellation) =>
+        Task.FromResult<Obstacle?>(null);
+
     /// <summary>Whether a table's loads follow <see cref="LoadOrder.ContinuesFrom"/>. The table may not exist yet.
     /// </summary>
     Task<bool> LoadsInPartsAsync(SinkTable table, CancellationToken cancellation) => Task.FromResult(false);
+
+    /// <summary>
+    /// For a table that has rows of an interrupted first copy: whether none is the user's, and to overwrite them would
+    /// do harm.
+    /// </summary>
+    Task<bool> PrefersReplacingAsync(SinkTable table, CancellationToken cancellation) => Task.FromResult(false);
 
     /// <summary>Begins an empty table beside the present one, and removes what earlier loads of it have left.</summary>
     Task<ITableLoad> BeginLoadAsync(SinkTable table, LoadOrder order, CancellationToken cancellation);
@@ -109,6 +124,10 @@ internal interface ISinkTables
     Task<long?> NextVersionAsync(SinkTable table, CancellationToken cancellation) => Task.FromResult<long?>(null);
 }
 
+/// <param name="Reason">A clause about the target's table.</param>
+/// <param name="Fix">What the user does before the pipeline is resumed.</param>
+internal sealed record Obstacle(string Reason, string Fix);
+
 /// <summary>One load of one table. Calls are not concurrent. Disposal waits for no server.</summary>
 internal interface ITableLoad : IAsyncDisposable
 {
@@ -117,6 +136,9 @@ internal interface ITableLoad : IAsyncDisposable
     /// decoded, so that no record survives a garbage collection.
     /// </summary>
     bool TakesSmallBatches => false;
+
+    /// <summary>Whether readers see its rows before the swap, in the present table.</summary>
+    bool WritesInPlace => false;
 
     /// <summary>After the swap: how many old rows the load lacked; null if it does not compare keys.</summary>
     long? Deleted => null;
@@ -196,10 +218,15 @@ internal sealed record LoadOrder(long Version)
     public bool IsFirst { get; init; }
 
     /// <summary>
-    /// The offset after the table's earlier parts; null for a load that replaces the table. A load that continues
-    /// writes in place, deletes nothing, and may get the same row twice.
+    /// The offset after the table's earlier parts, or 0 if it relies on none; null for a load that replaces the table.
+    /// A load that continues writes in place, deletes nothing, and may get the same row twice.
     /// </summary>
     public long? ContinuesFrom { get; init; }
+
+    /// <summary>
+    /// Whether a load that writes in place deletes nothing. The table was empty, or has <see cref="ContinuesFrom"/>.
+    /// </summary>
+    public bool KeepsRows { get; init; }
 
     /// <summary>The order and partitions of a new table; null for the usual ones.</summary>
     public StoreLayout? Layout { get; init; }

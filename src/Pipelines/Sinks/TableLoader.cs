@@ -18,6 +18,9 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
 
     public required SinkTable Target { get; init; }
 
+    /// <summary>Is called before the first row, when the load may have created its table.</summary>
+    public required Func<CancellationToken, Task> Begun { get; init; }
+
     public JournalTable Table => source.Table.Names;
 
     public LoadOrder Order => order;
@@ -32,6 +35,9 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
 
     /// <summary>Whether the rows that it deletes are to be saved, where the target can list them.</summary>
     public bool SavesReplacedRows { get; init; }
+
+    /// <inheritdoc cref="ITableLoad.WritesInPlace"/>
+    public bool WritesInPlace => Load.WritesInPlace;
 
     /// <inheritdoc cref="ITableLoad.Deleted"/>
     public long? Deleted => Load.Deleted;
@@ -49,6 +55,7 @@ internal sealed class TableLoader(SinkWriter writer, CopyOrder copy, DescribedTa
         (_kept, _replaced) = (kept, replaced);
         await RunAsync(
             isSlow: true, async () => _load = await tables.BeginLoadAsync(Target, order, cancellation), cancellation);
+        await Begun(cancellation);
         if (Part is null)
             await WriteAllAsync(records, condition: null, cancellation);
         else
