@@ -86,7 +86,7 @@ internal sealed class Catalog(Func<TableName, bool> isTracked, bool ignoresCase)
             case AlterTable alter:
                 var altered = Edited(Remove(alter.Name) ?? Unknown(alter.Name), alter.Edit);
                 Put(altered with { Name = alter.Edit.NewName ?? altered.Name });
-                if (alter.Edit.OtherTable is { } other && alter.Edit.UnloggedRows != "EXCHANGE PARTITION")
+                if (alter.Edit.OtherTable is { } other && alter.Edit.UnloggedRows != TableEdit.Exchange)
                     Put(Unknown(other));
                 break;
             case RenameTables rename:

@@ -134,7 +134,7 @@ internal sealed class StatementParser
             if (parser.Edit.NewName is { } renamed)
                 _named.Add(renamed);
         }
-        if (ignores && parser.Edit.AddedIndexes.Exists(index => index.IsUnique))
+        if (ignores && (parser.Edit.RestrictsRows || parser.Edit.AddedIndexes.Exists(index => index.IsUnique)))
             parser.Edit.UnloggedRows = "ALTER IGNORE TABLE";
         return new AlterTable(name, parser.Edit) { OnlyRenames = onlyRenames };
     }

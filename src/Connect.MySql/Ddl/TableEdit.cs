@@ -26,6 +26,8 @@ internal sealed record ColumnEdit(string? Old, Func<DeclaredColumn?, DeclaredCol
 /// </summary>
 internal sealed class TableEdit
 {
+    public const string Exchange = "EXCHANGE PARTITION";
+
     public List<ColumnEdit> Columns { get; } = [];
 
     /// <summary>ALTER COLUMN ... SET DEFAULT and DROP DEFAULT, which apply last.</summary>
@@ -56,6 +58,12 @@ internal sealed class TableEdit
 
     /// <summary>The clause that adds or removes rows without row events, such as DROP PARTITION; else null.</summary>
     public string? UnloggedRows { get; set; }
+
+    /// <summary>Whether it adds a check or partitions, outside which ALTER IGNORE deletes rows.</summary>
+    public bool RestrictsRows { get; set; }
+
+    /// <summary>Whether it discards a tablespace, whose rows count as removed only once others are imported.</summary>
+    public bool DiscardsFiles { get; set; }
 
     /// <summary>The table that exchanges rows with a partition.</summary>
     public TableName? OtherTable { get; set; }

@@ -99,7 +99,11 @@ internal sealed class TableParser(Tokens tokens)
             tokens.Name();
             Edit.Period.AddRange(ReadColumns(out _));
         }
-        else if (!tokens.IsAny("foreign", "check"))
+        else if (tokens.IsAny("check"))
+        {
+            Edit.RestrictsRows = true;
+        }
+        else if (!tokens.IsAny("foreign"))
         {
             return false;
         }
@@ -217,6 +221,8 @@ internal sealed class TableParser(Tokens tokens)
                 "repair"))
             && !(tokens.Peek(1).Is("tablespace") && tokens.IsAny("discard", "import")))
             return false;
+        var reorganizes = tokens.IsAny("reorganize");
+        Edit.DiscardsFiles = tokens.IsAny("discard");
         if (convertsTable)
             (Edit.UnloggedRows, Edit.OtherTable) = ("CONVERT TABLE", tokens.Table());
         else if (tokens.IsAny("drop", "truncate", "exchange", "convert", "import"))
@@ -225,8 +231,10 @@ internal sealed class TableParser(Tokens tokens)
         {
             if (tokens.Take("table"))
                 Edit.OtherTable = tokens.Table();
+            else if (reorganizes && tokens.Take("values", "in"))
+                Edit.UnloggedRows = "REORGANIZE PARTITION"; // It deletes the rows of values that the new lists lack.
             else
-                tokens.Skip();
+                tokens.Next();
         }
         return true;
     }
@@ -245,6 +253,10 @@ internal sealed class TableParser(Tokens tokens)
         else if (tokens.Take("with", "system", "versioning"))
         {
             Edit.IsVersioned = true;
+        }
+        else if (tokens.Take("partition", "by"))
+        {
+            Edit.RestrictsRows = true;
         }
         else if (tokens.Take("sequence"))
         {

@@ -74,6 +74,8 @@ internal sealed class MySqlScript(ScriptRequest request, Catalog catalog, Statem
         {
             CreateTable create => [(create.Name, create.Name)],
             AlterTable { Edit.OtherTable: null } alter => [(alter.Name, alter.Edit.NewName ?? alter.Name)],
+            AlterTable { Edit: { UnloggedRows: TableEdit.Exchange, OtherTable: { } other } } exchange
+                when !Selects(other) => [(exchange.Name, exchange.Name)],
             RenameTables { Pairs: [var pair] } => [pair],
             DropTables drop => [.. drop.Tables.Select(name => (name, name))],
             _ => [],

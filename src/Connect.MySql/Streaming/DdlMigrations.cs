@@ -180,11 +180,17 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
                         yield return new(old, known[to] ?? tables.Catalog.Find(to));
                 }
                 break;
+            case AlterTable { Edit.DiscardsFiles: true }:
+                break; // A target that repeated it would lose its rows.
             case AlterTable { Edit.OtherTable: null } alter:
                 yield return new(before[alter.Name], tables.Catalog.Find(alter.Edit.NewName ?? alter.Name));
                 break;
-            case AlterTable { Edit.UnloggedRows: "EXCHANGE PARTITION" }:
-                break; // Both tables are read again.
+            case AlterTable { Edit: { UnloggedRows: TableEdit.Exchange, OtherTable: { } other } } exchange:
+                // Both tables are read again. The other table's rows are not lost if the partition is captured.
+                var losing = tables.Reader.IsCaptured(exchange.Name) ? exchange.Name : other;
+                if (output.TakesFills)
+                    yield return new(before[losing], tables.Catalog.Find(losing));
+                break;
             case CreateTable create:
                 if (before[create.Name] is not null && create.IfNotExists)
                     break;

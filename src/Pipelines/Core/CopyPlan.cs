@@ -88,6 +88,7 @@ internal sealed record CopyPlan(TargetState Start)
     /// </summary>
     public IEnumerable<string> Reshaped => Missed
         .Where(it => Start.HasCopied && (it.Before is null || it.RenamesTable || MigratedRows.Change(it)))
+        .Where(it => it.Table.Partitions is not null || !MigratedRows.OnlyLoseRows(it))
         .Select(it => it.Table.FullName).Distinct()
         .Where(name => AtView.Tables.GetValueOrDefault(name)?.Phase == TablePhase.Stale);
 

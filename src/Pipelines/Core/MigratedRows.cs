@@ -17,6 +17,10 @@ internal static class MigratedRows
         && migration.Changes == Alterations.None
         && migration.After?.Partitions?.Count > migration.Before?.Partitions?.Count;
 
+    /// <summary>Whether it only removes rows. A target that leaves that to a copy shows nothing of it before.</summary>
+    public static bool OnlyLoseRows(Migration migration) =>
+        migration.Changes is Alterations.DropPartition or Alterations.ReplacePartition;
+
     /// <summary>Whether a reader gets other rows or columns afterwards, unlike after an index or a default.</summary>
     public static bool Change(Migration migration) => migration.FillsRows || migration.OutdatesEvents;
 

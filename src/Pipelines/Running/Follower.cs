@@ -220,7 +220,8 @@ internal sealed class Follower(TargetCursor cursor)
     /// <summary>Notices when readers would see a part of the open transaction without the rows of a copy.</summary>
     private void Watch(JournalEntry entry, bool isWritten)
     {
-        _hasChanges |= isWritten && entry is ChangeEntry { Table: not null };
+        _hasChanges |= isWritten && entry is ChangeEntry { Table: not null } change
+            && (change.Migration is not { } written || !MigratedRows.OnlyLoseRows(written));
         if (entry is ChangeEntry { Migration: { After: not null, IsDeparture: false } migration, Table: { } names })
         {
             _migrated.Add(names.FullName);

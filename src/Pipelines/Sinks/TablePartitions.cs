@@ -15,6 +15,8 @@ internal static partial class TablePartitions
 
     public static Dictionary<string, string> After(Dictionary<string, string> before, Migration migration)
     {
+        if (migration.RemovedRows == "rows of EXCHANGE PARTITION")
+            return before;
         if (migration is not { Table.Id: null, Statement: { } sql })
             return Of(migration.Table);
         var untouched = migration.Before is null || Repartitioning().IsMatch(sql) ? []

@@ -40,10 +40,10 @@ internal enum Alterations
     RespellKey = 1 << 14,
     RenameLabel = 1 << 15,
 
-    /// <summary>A partition is dropped or detached.</summary>
+    /// <summary>Rows leave the table without events, as when a partition is dropped, detached or exchanged.</summary>
     DropPartition = 1 << 16,
 
-    /// <summary>A statement truncates or imports a partition's rows without events.</summary>
+    /// <summary>A statement truncates a partition, or makes one of a table, without events.</summary>
     ReplacePartition = 1 << 17,
 
     /// <summary>Only reading the rows shows what has become of them.</summary>
