@@ -86,7 +86,7 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
     {
         foreach (var gap in table.Gaps.Where(gap => gap.Kind == GapKind.Default
             ? present.Find(gap.Name) is { Default: null, IsCounted: false }
-            : !present.AllParts.Any(part => part.BareName == gap.Name)))
+            : !present.AllParts.Any(part => part.BareName == gap.Name) && !IsCheckedByType(gap, present)))
         {
             yield return new($"{gap.Kind}".ToLowerInvariant(), NameOf(table, gap.Name),
                 $"the target has no counterpart of {gap.Sql.Trim()}")
@@ -100,6 +100,11 @@ internal sealed class TranslationStep(Database database, CutoverContext context)
             yield return new("constraint", NameOf(table, key.BareName), "it is NOT VALID: old rows may lack a parent")
             { ChangesBehavior = false };
     }
+
+    /// <summary>MariaDB's json is a text with a check, which a column of a JSON type does not need.</summary>
+    private static bool IsCheckedByType(Gap gap, TableDefinition present) => present.Columns.Any(column =>
+        (column.BaseType ?? column.Type) is "json" or "jsonb"
+        && gap.Sql.EndsWith($" CHECK (json_valid(`{column.Name}`))", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>An application that has made the target's table expects that table's order.</summary>
     private static IEnumerable<Difference> OfPositions(TranslatedTable table, TableDefinition present)
