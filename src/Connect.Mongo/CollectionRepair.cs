@@ -103,7 +103,7 @@ internal sealed class CollectionRepair(CopySetup setup, ViewTable source)
             await WriteIfDueAsync(session, cancellation);
             Report(rows.Count);
         }
-        if (copied is null)
+        if (copied is null || source.IsPartial)
             return;
         var extra = ReadAsync([], onlyIds: true, cancellation).Where(it => copied.IsExtra(it.Key.AsBytes.Span));
         if (_retention.KeepsRows)

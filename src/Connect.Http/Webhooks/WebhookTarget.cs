@@ -97,7 +97,7 @@ internal sealed class WebhookTarget(ISink sink, TargetContext context) : ITarget
     {
         await _output.DrainAsync(cancellation);
         _output.BeginEpoch();
-        foreach (var table in order.Tables.Select(it => it.Table.Names).Concat(order.Dropped))
+        foreach (var table in order.WithoutPartial().Tables.Select(it => it.Table.Names).Concat(order.Dropped))
         {
             MoveMarks(table.FullName, to: null);
             if (HasLostRule(table.FullName))
@@ -214,9 +214,9 @@ internal sealed class WebhookTarget(ISink sink, TargetContext context) : ITarget
     {
         public bool RunsBesideWrites => false;
 
-        /// <summary>An archive keeps the rows that the copy does not have.</summary>
+        /// <summary>An archive or a partial table keeps the rows that the copy does not have.</summary>
         private IEnumerable<JournalTable> Replaced =>
-            order.Tables.Select(it => it.Table.Names).Where(it => !order.Archives.Contains(it.FullName));
+            order.WithoutPartial().Tables.Select(it => it.Table.Names).Where(it => !order.Archives.Contains(it.FullName));
 
         public async Task StageAsync(CancellationToken cancellation)
         {

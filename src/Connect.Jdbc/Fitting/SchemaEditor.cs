@@ -2,6 +2,7 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Ddl;
 using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Npgsql;
 
@@ -24,6 +25,12 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
     /// <summary>The tables whose rows a copy cannot bring back.</summary>
     public IReadOnlySet<string> Archives { get; set; } = new HashSet<string>();
 
+    /// <summary>The tables that keep their rows. One that cannot is copied whole instead.</summary>
+    public IReadOnlySet<string> Partial { get; set; } = new HashSet<string>();
+
+    public static TableRefusedException NeedsAllRows(string table) => TableRefusedException.CopyFirst(
+        table, CopyReasons.LeftToCopy.Because("the target's rows do not fit its definition"));
+
     /// <summary>Makes a change in one transaction, where DDL has transactions.</summary>
     public async Task AtomicallyAsync(Func<Task> change, CancellationToken cancellation)
     {
@@ -39,6 +46,8 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
     {
         if (steps.Exists(step => step.Drops is not null) && !await database.MayHaveRowsAsync(name, cancellation))
             steps = steps.ConvertAll(step => step with { Drops = null });
+        if (Partial.Contains(table) && steps.Exists(step => step.Drops is not null || step.NeedsSourceRows))
+            throw NeedsAllRows(table);
         if (Archives.Contains(table) && steps.Exists(RemovesRows))
             throw await RefusedArchiveAsync(table, name, cancellation);
         await _runner.RequireConsentAsync(table, name, steps, cancellation);

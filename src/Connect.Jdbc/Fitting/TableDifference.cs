@@ -105,6 +105,10 @@ internal sealed class TableDifference
     public bool NeedsNewTable(TableDefinition present) => !Table.IsTranslated && Former.Id != _source.Id
         && Former.PartitionKey != _source.PartitionKey && present.PartitionKey != Wanted.PartitionKey;
 
+    /// <summary>Whether the table can get its shape without a new, dropped, renamed or retyped column.</summary>
+    public bool KeepsColumns(TableDefinition present) =>
+        Alterations.AllowNull.HasFlag(Renames(present).Changes | Shape(present).Changes);
+
     public Migration Creation() => new(_dialect.Product, null, Wanted with
     {
         Key = GetsKeyLast ? [] : Wanted.Key,

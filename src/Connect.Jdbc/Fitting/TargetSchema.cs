@@ -60,7 +60,7 @@ internal sealed class TargetSchema(
     public async Task PrepareAsync(CopyOrder order, CancellationToken cancellation)
     {
         _progress = order.Progress;
-        _editor.Archives = order.Archives;
+        (_editor.Archives, _editor.Partial) = (order.Archives, order.Partial.ToHashSet());
         _copied.UnionWith(order.Tables.Select(table => table.Table.Names.FullName));
         var wanted = await WantedTables.OfAsync(
             database, [.. order.Tables, .. await OthersAsync(order, cancellation)], nameOf, cancellation);
@@ -276,6 +276,11 @@ internal sealed class TargetSchema(
 
     private void RequireFittingTypes(Dictionary<TableName, TableDefinition> found)
     {
+        foreach (var (name, table) in _tables.Where(it => _editor.Partial.Contains(it.Key)))
+        {
+            if (!found.TryGetValue(table.Name, out var present) || !table.KeepsColumns(present))
+                throw SchemaEditor.NeedsAllRows(name);
+        }
         var conflicts = _tables.Values.Where(it => _copied.Contains(it.Table.FullName) && found.ContainsKey(it.Name))
             .SelectMany(it => it.TypeConflicts(found[it.Name]), (it, finding) => (it.Table.FullName, Finding: finding))
             .ToList();

@@ -7,8 +7,6 @@ internal sealed partial class PostgresDatabase
 {
     public override bool TakesDefinitions => true;
 
-    public override bool TakesPartitionBounds => true;
-
     public override bool BisectsInserts => true;
 
     public override string SwitchSettings => $"{TextSettings.ForReading}; SET LOCAL jit = off";

@@ -20,9 +20,6 @@ internal abstract partial class Database
     /// <summary>Whether several sessions of one pipeline can have open transactions.</summary>
     public virtual bool WritesConcurrently => true;
 
-    /// <summary>Whether the bounds of a source's partition are a condition in its SQL.</summary>
-    public virtual bool TakesPartitionBounds => false;
-
     /// <summary>Whether a refused insert can be tried again in parts, with LIMIT and OFFSET.</summary>
     public virtual bool BisectsInserts => false;
 

@@ -1,6 +1,5 @@
 using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Config;
-using Millrace.Connect.Jdbc.Ddl;
 using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
@@ -9,7 +8,6 @@ using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Targets;
-using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Target;
 
@@ -43,8 +41,6 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
 
     /// <summary>A followed table would miss the cascades from one that awaits its rows.</summary>
     public bool IsDivisible => !Database.Settings.AppliesCascades;
-
-    public IEnumerable<string> Bounded => _loads.Where(load => load.Bounds is not null).Select(load => load.FullName);
 
     /// <summary>Small tables end soon by themselves.</summary>
     public bool StopsAtExpiry => _ordered.Count > 0
@@ -80,7 +76,9 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
                 && await Database.HasRowsAsync(name, cancellation))
                 throw await new SchemaEditor(Database, target.Context)
                     .RefusedArchiveAsync(fullName, name, cancellation);
-            if (LacksKey(table))
+            if (table.Table.IsPartial && !exists)
+                throw TableRefusedException.CopyFirst(fullName, CopyReasons.LostTable);
+            if (LacksKey(table) || table.Table.Parts is [])
                 continue;
             _loads.Add(new TableLoad(table, name, order, _loaders)
             {
@@ -88,7 +86,6 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
                 MayLoadInPlace = order.Incomplete.Contains(fullName) || (!exists && !order.Of(fullName).KeepsExtraRows),
                 IsShared = Database.Settings.SharesTables,
                 Extra = new ExtraRows(Database, target.Context, order, table),
-                Bounds = exists ? await BoundsAsync(table, cancellation) : null,
             });
         }
         await Suspension.SuspendAsync(cancellation);
@@ -96,7 +93,7 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
         if (Database.Settings.SharesTables)
             await new SharedTables(Database, target.Context).PrepareAsync(order, target.NameOf, cancellation);
         else
-            await FitAsync(own, cancellation);
+            await _schema.PrepareAsync(own, cancellation);
         target.ReportMigrationsTo(_schema.NoteMigration);
         target.ForgetCatalog();
         await ChooseOrderedAsync(unfitted, cancellation);
@@ -143,41 +140,6 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
         Keyless, table, $"table {table} has no key, so it gets no rows", "give it a primary key in the source");
 
     private TableName NameOf(DescribedTable table) => target.NameOf(table.Table.Names);
-
-    /// <summary>Returns null unless the order's bounds choose the same rows in both databases.</summary>
-    private async Task<string?> BoundsAsync(DescribedTable table, CancellationToken cancellation)
-    {
-        var name = table.Table.Names.FullName;
-        if (order.Of(name).Bounds is not { } bounds || !PartitionBounds.ArePortable(bounds, table.Key)
-            || !Database.TakesPartitionBounds || order.Filters.ContainsKey(name)
-            || order.Of(name).KeepsExtraRows
-            || await Database.DescribeAsync(NameOf(table), cancellation) is not { } copy)
-            return null;
-        var isAlike = PairedTable.Of(table, copy, Database, target.Context) is { } paired
-            && paired.Columns.Take(paired.Keys).All(key => key.Source == key.Target)
-            && paired.Columns.Take(paired.Keys).Select(key => key.Target.Name).SequenceEqual(table.Key);
-        return isAlike ? $"({bounds})" : null;
-    }
-
-    /// <summary>Fitting may empty a table, or replace a column or partition. The table then needs all rows.</summary>
-    private async Task FitAsync(CopyOrder own, CancellationToken cancellation)
-    {
-        var catalog = new TargetDefinitions(Database);
-        var bounded = new List<(TableLoad Load, TableName Name, TableDefinition? Before)>();
-        foreach (var load in _loads.Where(load => load.Bounds is not null))
-        {
-            var name = NameOf(load.Table);
-            name = name with { Schema = name.Schema ?? await catalog.DefaultSchemaAsync(cancellation) };
-            bounded.Add((load, name, await catalog.FindAsync(name, cancellation)));
-        }
-        await _schema.PrepareAsync(own, cancellation);
-        foreach (var (load, name, before) in bounded)
-        {
-            if (!PartitionBounds.KeepsRows(before, await catalog.FindAsync(name, cancellation))
-                || !await Database.HasRowsAsync(name, cancellation))
-                load.Bounds = null;
-        }
-    }
 
     /// <summary>MySQL's columns have no ids, so only this shows one that was dropped and is fitted again.</summary>
     private async Task<Dictionary<TableLoad, string>> VersionsOfDividedAsync(CancellationToken cancellation)
@@ -245,7 +207,8 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
 
     private async Task FinishAllAsync(CancellationToken cancellation)
     {
-        _loads.ForEach(load => load.Extra.Report());
+        foreach (var load in _loads.Where(load => !load.Table.Table.IsPartial))
+            load.Extra.Report();
         _loads.ForEach(load => target.Folding.Missing.Forget(load.FullName));
         foreach (var load in _loads.Where(load => load.NeedsSwitch))
         {

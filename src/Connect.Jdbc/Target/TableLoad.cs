@@ -25,9 +25,6 @@ internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder 
 
     public required ExtraRows Extra { get; init; }
 
-    /// <summary>The condition, in both databases, of the only rows that are copied; null for all rows.</summary>
-    public string? Bounds { get; set; }
-
     public DescribedTable Table => table;
 
     public string FullName => table.Table.Names.FullName;
@@ -50,7 +47,7 @@ internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder 
             hasRows = await loader.Database.HasRowsAsync(copy, cancellation);
         }, cancellation);
         var inPlace = new Destination(table, Stage: null, UnparsedCopy.Of(paired, order));
-        if (Bounds is not null)
+        if (table.Table.IsPartial)
             await StageAllAsync(cancellation);
         else if (IsShared || (!hasRows && MayLoadInPlace))
             await LoadAllAsync(inPlace, cancellation);
@@ -71,7 +68,7 @@ internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder 
 
     private async Task LoadAllAsync(Destination destination, CancellationToken cancellation)
     {
-        IReadOnlyList<string?> conditions = Bounds is not null ? [Bounds]
+        IReadOnlyList<string?> conditions = table.Table.IsPartial ? [null]
             : await CopyRanges.OfAsync(order.View, table, loaders.Count, cancellation);
         await loaders.ForEachAsync(conditions, (condition, token) =>
             loaders.UseAsync(loader => loader.LoadAsync(order, destination, condition, token), token), cancellation);
@@ -81,7 +78,7 @@ internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder 
     private async Task StageAllAsync(CancellationToken cancellation)
     {
         _replaced.Clear();
-        _replaced.Enqueue(Bounds ?? "1 = 1");
+        _replaced.Enqueue(table.Table.IsPartial ? "1 = 0" : "1 = 1");
         do
         {
             await loaders.UseAsync(loader => DropStageAsync(loader.Database, cancellation), cancellation);

@@ -63,6 +63,11 @@ internal sealed class PostgresView : IRawCopyView, IBlockView
         IReadOnlyList<ViewTable> tables, CancellationToken cancellation) =>
         ExplainedAsync(_catalog.DescribeAsync(tables, cancellation));
 
+    public async Task<ViewTable?> NarrowAsync(
+        ViewTable table, IReadOnlyList<string> partitions, CancellationToken cancellation) =>
+        await AttachedPartitions.NarrowAsync(
+            this, table, await ReadOfAsync(table, cancellation), partitions, cancellation);
+
     /// <summary>A range of a partitioned table has the same pages of each partition.</summary>
     public async Task<IReadOnlyList<string?>> SplitAsync(ViewTable table, int ranges, CancellationToken cancellation)
     {
@@ -85,8 +90,11 @@ internal sealed class PostgresView : IRawCopyView, IBlockView
         ViewTable table, string? condition, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var read = await ReadOfAsync(table, cancellation);
-        await foreach (var lines in BlocksAsync(read, read.Columns, condition, cancellation))
-            yield return new RowBlock(read.Schema, lines, lines.Span.Count((byte)'\n'));
+        foreach (var part in table.Parts?.Select(select => read with { Select = select }) ?? [read])
+        {
+            await foreach (var lines in BlocksAsync(part, read.Columns, condition, cancellation))
+                yield return new RowBlock(read.Schema, lines, lines.Span.Count((byte)'\n'));
+        }
     }
 
     public async IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ToEventsAsync(
@@ -113,7 +121,7 @@ internal sealed class PostgresView : IRawCopyView, IBlockView
         EventsOf(table, await ReadOfAsync(table, cancellation)).SourceJson();
 
     public bool CanCopy(ViewTable table) =>
-        _catalog.IsUtf8 && _context.Config[CaptureProperties.Transforms].Count == 0
+        !table.IsPartial && _catalog.IsUtf8 && _context.Config[CaptureProperties.Transforms].Count == 0
         && _catalog.ReadOf(table) is { Select: null, Table: var found }
         && !_context.Filter.Columns.Rules.Any(rule => rule is { Hides: true, Kind: not ColumnRuleKind.Exclude }
             && found.Columns.Any(column => rule.Selects(found, column)));

@@ -104,10 +104,7 @@ internal sealed class ViewCatalog(SnapshotContext context, string id, HeldSnapsh
         // The server's functions that print DDL see the latest catalog.
         var latest = hasRows ? await Definitions.FingerprintsAsync(oids, cancellation) : fingerprints;
         return [.. tables.Zip(oids, (table, oid) => fingerprints[oid] == latest.GetValueOrDefault(oid)
-            ? SnapshotEvents.Describe(table, _reads[oid].Schema, creations[oid]) with
-            {
-                ParseBounds = PartitionConstraints.Parse,
-            }
+            ? SnapshotEvents.Describe(table, _reads[oid].Schema, creations[oid])
             : throw Changed(table.Names.FullName))];
     }
 

@@ -26,6 +26,9 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
 {
     private readonly HashSet<uint> _membersAtStart = [.. output.Publication!.Members.Select(m => m.Oid)];
 
+    /// <summary>A partition may return before any migration has shown that it was detached.</summary>
+    private readonly HashSet<uint> _earlierPartitions = [];
+
     /// <summary>Called for newly captured tables, before their first change.</summary>
     public required Func<IReadOnlyList<TableDescription>, CancellationToken, Task> Added { get; init; }
 
@@ -45,7 +48,8 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
             .Select(u => new TableSnapshot(u.Table.FullName, "attach")
             {
                 IsAttach = true,
-                Filter = u.WasAttached && JournalProperties.HasJournal(config.All) ? null : u.Condition,
+                Filter = u.Condition,
+                Partition = JournalProperties.HasJournal(config.All) ? u.InsertedPartition : null,
                 Select = SelectOf(u),
             });
 
@@ -109,8 +113,10 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
         var (now, all, chosen, warnings) = await LookAsync(sql, cancellation);
         var before = State;
         var published = chosen.Where(new PublishedTables(now).Names).ToList();
+        _earlierPartitions.UnionWith(before.Coverage!.Partitions.Keys);
         var unread = (await new UnreadTables(sql).FindAsync(before, all, published, cancellation))
-            .FindAll(u => !requested.Contains(u.Table.FullName));
+            .FindAll(u => !requested.Contains(u.Table.FullName))
+            .ConvertAll(u => _earlierPartitions.Contains(u.Partition?.Oid ?? 0) ? u with { WasAttached = true } : u);
         var rejected = await RejectedAsync(unread, all, cancellation);
         unread.RemoveAll(u => rejected.Contains(u.Table.Oid));
         published.RemoveAll(t => rejected.Contains(t.Oid));

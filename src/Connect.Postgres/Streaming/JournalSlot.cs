@@ -52,10 +52,16 @@ internal sealed class JournalSlot(
             await journal.RestateAsync(noted.With(queue), cancellation);
         }
         context.Output.Publication = await publication.EnsureAsync(cancellation);
-        var byNovelty = publication.Unread.ToLookup(unread => unread.IsNew, unread => unread.Table.FullName);
+        var byNovelty = publication.Unread.Where(unread => unread.InsertedPartition is null)
+            .ToLookup(unread => unread.IsNew, unread => unread.Table.FullName);
         journal.Copy([.. byNovelty[true]], CopyCause.NewTables);
         var doubted = publication.InDoubt.Select(table => table.FullName);
         journal.Copy([.. kept.Resync, .. byNovelty[false], .. doubted], CopyCause.UnloggedRows);
+        foreach (var unread in publication.Unread)
+        {
+            if (unread.InsertedPartition is { } partition)
+                journal.Copy(CopyEntry.OfAttached(unread.Table.FullName, partition));
+        }
         return (kept with { Resync = [], Mark = HistoryMark.At(kept, context.Config) }).With(queue);
     }
 

@@ -31,6 +31,10 @@ internal abstract class DelegatingView(ISourceSnapshot inner) : IRawCopyView
     public virtual Task<IReadOnlyList<DescribedTable>> DescribeAsync(
         IReadOnlyList<ViewTable> tables, CancellationToken cancellation) => inner.DescribeAsync(tables, cancellation);
 
+    public virtual Task<ViewTable?> NarrowAsync(
+        ViewTable table, IReadOnlyList<string> partitions, CancellationToken cancellation) =>
+        inner.NarrowAsync(table, partitions, cancellation);
+
     public virtual Task<IReadOnlyList<string?>> SplitAsync(
         ViewTable table, int ranges, CancellationToken cancellation) => inner.SplitAsync(table, ranges, cancellation);
 

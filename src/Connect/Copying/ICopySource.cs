@@ -80,6 +80,14 @@ internal interface ISourceSnapshot : IAsyncDisposable
     /// <summary>Describes tables, in the given order.</summary>
     Task<IReadOnlyList<DescribedTable>> DescribeAsync(IReadOnlyList<ViewTable> tables, CancellationToken cancellation);
 
+    /// <summary>
+    /// Returns a table with only the rows of some attached partitions. Null if those rows are not all that a reader
+    /// needs: without a key they cannot be told from later changes, and a partition may have lost rows without events.
+    /// </summary>
+    /// <param name="partitions">See <see cref="CopyEntry.Partitions"/>.</param>
+    Task<ViewTable?> NarrowAsync(ViewTable table, IReadOnlyList<string> partitions, CancellationToken cancellation) =>
+        Task.FromResult<ViewTable?>(null);
+
     /// <summary>Conditions that divide a table into about so many ranges. A single null stands for all rows.</summary>
     Task<IReadOnlyList<string?>> SplitAsync(ViewTable table, int ranges, CancellationToken cancellation);
 
@@ -106,6 +114,13 @@ internal sealed record ViewTable(JournalTable Names, long EstimatedRows)
 {
     /// <summary>The selected columns that neither the log nor a copy has.</summary>
     public IReadOnlyList<string> Uncaptured { get; init; } = [];
+
+    /// <summary>The view's own terms for the only parts that <see cref="ISourceSnapshot.ReadAsync"/> returns; null for
+    /// all rows.</summary>
+    public IReadOnlyList<string>? Parts { get; init; }
+
+    /// <summary>Whether its copy only adds rows. The target has all others, or gets them from the journal.</summary>
+    public bool IsPartial => Parts is not null;
 }
 
 /// <param name="Row">The schema of the rows in events; null for documents.</param>
@@ -113,9 +128,6 @@ internal sealed record ViewTable(JournalTable Names, long EstimatedRows)
 /// <param name="Creation">The difference from nothing; null if the product has no definitions.</param>
 internal sealed record DescribedTable(ViewTable Table, Schema? Row, IReadOnlyList<string> Key, Migration? Creation)
 {
-    /// <summary>Parses the source's bounds of partitions in the given key columns; null if it has no bounds.</summary>
-    public Func<string, IReadOnlyList<string>, AttachedKeys?>? ParseBounds { get; init; }
-
     /// <summary>Whether a target's rules have changed it, so that no query of the source gives its rows.</summary>
     public bool HasPseudonyms { get; init; }
 }

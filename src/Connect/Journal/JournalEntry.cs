@@ -85,12 +85,15 @@ internal sealed record CopyEntry(IReadOnlyList<string>? Tables, string Reason) :
 {
     public CopyCause Cause { get; init; }
 
-    /// <summary>A condition in the source's SQL, outside which the journal lacks no row; null if there is none.
+    /// <summary>The ids of the attached partitions whose rows are all that the journal lacks; null if it lacks more.
     /// </summary>
-    public string? Bounds { get; init; }
+    public IReadOnlyList<string>? Partitions { get; init; }
 
     public static CopyEntry Of(IReadOnlyList<string>? tables, CopyCause cause) =>
         new(tables, ClauseOf(cause)) { Cause = cause };
+
+    public static CopyEntry OfAttached(string table, string partition) =>
+        Of([table], CopyCause.UnloggedRows) with { Partitions = [partition] };
 
     public static string ClauseOf(CopyCause cause) => cause switch
     {

@@ -28,11 +28,12 @@ internal sealed record JournalFacts(Guid Id, long Origin)
 /// <param name="Cause">Null in a deselection, and in the notes of release 0.5.0.</param>
 internal sealed record StoredNote(IReadOnlyList<string>? Tables, string? Reason, CopyCause? Cause)
 {
-    /// <summary>Release 0.5.0 ignores it, and copies all rows.</summary>
-    public string? Bounds { get; init; }
+    /// <summary>Releases before 0.7.0 ignore them, and copy all rows.</summary>
+    public IReadOnlyList<string>? Partitions { get; init; }
 
     public static byte[] Encode(JournalEntry entry) => JsonSerializer.SerializeToUtf8Bytes(
-        entry is CopyEntry copy ? new StoredNote(copy.Tables, copy.Reason, copy.Cause) { Bounds = copy.Bounds }
+        entry is CopyEntry copy
+            ? new StoredNote(copy.Tables, copy.Reason, copy.Cause) { Partitions = copy.Partitions }
             : new StoredNote(((DeselectEntry)entry).Tables, Reason: null, Cause: null),
         JournalJson.Default.StoredNote);
 
@@ -42,7 +43,7 @@ internal sealed record StoredNote(IReadOnlyList<string>? Tables, string? Reason,
             { Reason: { } reason } copy => new CopyEntry(copy.Tables, reason)
             {
                 Cause = copy.Cause ?? CauseOf(reason),
-                Bounds = copy.Bounds,
+                Partitions = copy.Partitions,
             },
             { Tables: { } tables } => new DeselectEntry(tables),
             _ => throw new FormatException("a note has neither tables nor a reason"),

@@ -58,6 +58,9 @@ internal sealed record CopyPlan(TargetState Start)
 
     public IEnumerable<string> Names => Tables.Select(table => table.Names.FullName);
 
+    /// <summary>The tables of which only attached partitions are read.</summary>
+    public IEnumerable<string> Partial => Tables.Where(table => table.IsPartial).Select(table => table.Names.FullName);
+
     /// <summary>The followed parents of migrated tables. The journal must have their migrations up to the view too.
     /// </summary>
     public IEnumerable<string> Ancestors => Missed.SelectMany(it => it.Table.Ancestors ?? []).Where(AtView.Follows);
@@ -101,6 +104,7 @@ internal sealed record CopyPlan(TargetState Start)
         .Aggregate(Start, (state, same) => state.Order(same, same.Key, keepsRows: true, isConsent: false))
         .Change(NamesWhere(table => !table.KeepsUsersRows), table => table with { KeepsUsersRows = false })
         .Change(Reshaped, table => table with { IsHalfMigrated = true })
+        .WithPartitions(Partial, AtView.PartitionsOf)
         .WithWatermarks(Postponable, name => AtView.Tables[name].Watermark);
 
     /// <summary>The state to store there once the target has accepted the copy.</summary>
@@ -182,6 +186,13 @@ internal sealed record CopyPlan(TargetState Start)
         };
     }
 
+    /// <summary>Takes the chosen tables as the view has narrowed them. Any other is copied whole, also later.</summary>
+    public CopyPlan Narrowed(IReadOnlyList<ViewTable> tables) => this with
+    {
+        Tables = tables,
+        AtView = AtView.WithPartitions(tables.Where(it => !it.IsPartial).Select(it => it.Names.FullName), _ => null),
+    };
+
     /// <summary>Postpones the largest tables that an earlier attempt has begun, but never all tables.</summary>
     public CopyPlan Within(long maxRows)
     {
@@ -255,7 +266,6 @@ internal sealed record CopyPlan(TargetState Start)
                 Watermark = null,
                 Former = null,
                 DroppedPartition = null,
-                Bounds = null,
                 IsHalfMigrated = false,
             });
         }
@@ -282,6 +292,7 @@ internal sealed record CopyPlan(TargetState Start)
             IsRequested = false,
             KeepsUsersRows = false,
             HasConsent = false,
+            Partitions = null,
             AddedColumns = null,
             ChangedColumns = null,
         });

@@ -12,10 +12,9 @@ internal static class MigratedRows
     public static bool KeepColumns(Migration migration) =>
         HasSameKeys(migration) && !migration.Dropped.Any() && migration.Kept.All(it => IsSame(it.Old, it.New));
 
-    /// <summary>Whether the table gets further partitions, and its rows and columns stay as they are.</summary>
-    public static bool OnlyGainPartitions(Migration migration) => KeepKeys(migration) && KeepColumns(migration)
-        && migration.Changes == Alterations.None
-        && migration.After?.Partitions?.Count > migration.Before?.Partitions?.Count;
+    /// <summary>Whether its rows and columns stay as they are, as after a new partition or index.</summary>
+    public static bool KeepAll(Migration migration) =>
+        KeepKeys(migration) && KeepColumns(migration) && migration.Changes == Alterations.None;
 
     /// <summary>Whether it only removes rows. A target that leaves that to a copy shows nothing of it before.</summary>
     public static bool OnlyLoseRows(Migration migration) =>

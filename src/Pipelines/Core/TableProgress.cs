@@ -99,8 +99,8 @@ internal sealed record TableProgress(TablePhase Phase)
     /// <summary>The partitions whose rows its copy would remove, unless a user has requested that copy.</summary>
     public string? DroppedPartition { get; init; }
 
-    /// <summary>While it is stale: a condition in the source's SQL, outside which its rows need no copy.</summary>
-    public string? Bounds { get; init; }
+    /// <summary>While it is stale: the attached partitions whose rows are all that it lacks.</summary>
+    public IReadOnlyList<string>? Partitions { get; init; }
 
     /// <summary>The new columns whose values its copy brings.</summary>
     public IReadOnlyList<string>? AddedColumns { get; init; }

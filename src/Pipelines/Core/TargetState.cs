@@ -126,7 +126,7 @@ internal sealed record TargetState
         return state.Change(tables ?? Selected, table => Ordered(table) with
         {
             HasConsent = table.HasConsent || isConsent,
-            Bounds = null,
+            Partitions = null,
             PassedFrom = keepsRows ? table.PassedFrom : null,
             AsksBeforeDeleting = table.AsksBeforeDeleting && (keepsRows || !isConsent),
             Watermark = null,
@@ -140,24 +140,26 @@ internal sealed record TargetState
         };
     }
 
-    /// <summary>Takes the journal's order. Its bounds hold for the tables that need a copy for no other reason.
+    /// <summary>Takes the journal's order. Its partitions hold for the tables that need a copy for no other reason.
     /// </summary>
     public TargetState Order(CopyEntry copy)
     {
         var state = Order(copy.Tables, CopyReasons.Of(copy));
         if (copy.Cause == CopyCause.PossibleRestore)
             state = state.Change(Selected, table => table with { MayBeOnlyCopy = table.WasComplete });
-        if (copy is not { Bounds: { } bounds, Tables: { } tables })
+        if (copy is not { Partitions: { } attached, Tables: { } tables })
             return state;
-        foreach (var name in tables.Where(name => Follows(name) || BoundsOf(name) is not null))
-            state = state.WithBounds(name, BoundsOf(name) is { } earlier ? $"({earlier}) OR ({bounds})" : bounds);
-        return state;
+        return state.WithPartitions(tables.Where(name => Follows(name) || PartitionsOf(name) is not null),
+            name => [.. (PartitionsOf(name) ?? []).Union(attached)]);
     }
 
-    public string? BoundsOf(string table) =>
-        Tables.GetValueOrDefault(table) is { Phase: TablePhase.Stale } stale ? stale.Bounds : null;
+    /// <inheritdoc cref="TableProgress.Partitions"/>
+    public IReadOnlyList<string>? PartitionsOf(string table) =>
+        Tables.GetValueOrDefault(table) is { Phase: TablePhase.Stale } stale ? stale.Partitions : null;
 
-    public TargetState WithBounds(string table, string? bounds) => Change([table], it => it with { Bounds = bounds });
+    public TargetState WithPartitions(IEnumerable<string> tables, Func<string, IReadOnlyList<string>?> partitionsOf) =>
+        tables.Aggregate(
+            this, (state, name) => state.Change([name], it => it with { Partitions = partitionsOf(name) }));
 
     public TargetState WithWatermarks(IEnumerable<string> tables, Func<string, Watermark?> watermarkOf) => tables
         .Aggregate(this, (state, name) => state.Change([name], it => it with { Watermark = watermarkOf(name) }));
@@ -256,7 +258,7 @@ internal sealed record TargetState
     /// <param name="names">The table's names after it.</param>
     public TargetState PassOver(Migration migration, JournalTable names) => migration.IsDeparture ? this
         : Rename(migration, names).OrderAfter(migration, names.FullName, CopyReasons.DuringCopy)
-            .WithBounds(names.FullName, MigratedRows.OnlyGainPartitions(migration) ? BoundsOf(names.FullName) : null)
+            .WithPartitions([names.FullName], name => MigratedRows.KeepAll(migration) ? PartitionsOf(name) : null)
             with
         { Missed = (Missed.Count < MaxMissed ? Missed : Missed.RemoveAt(0)).Add(migration) };
 

@@ -1,6 +1,7 @@
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
+using Millrace.Pipelines.Status;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Pipelines.Running;
@@ -9,7 +10,7 @@ namespace Millrace.Pipelines.Running;
 /// </summary>
 /// <param name="mayCarry">See <see cref="CopyRound.MayCarry"/>.</param>
 /// <param name="carriesDdl">See <see cref="CopyStrategy.CarriesDdl"/>.</param>
-internal sealed class CopyPlanner(TargetCursor cursor, bool mayCarry, bool carriesDdl)
+internal sealed class CopyPlanner(TargetCursor cursor, RetainedRows retained, bool mayCarry, bool carriesDdl)
 {
     private readonly RunParts _parts = cursor.Parts;
     private readonly JournalSearch _search = new(cursor.Parts, cursor.Progress);
@@ -56,10 +57,27 @@ internal sealed class CopyPlanner(TargetCursor cursor, bool mayCarry, bool carri
             if (found.Count == 0)
                 found = await ChooseEarlyAsync(plan, at, cancellation);
             if (found.Count == 0)
-                return plan;
+                return await NarrowAsync(view, plan, cancellation);
             conflicts.UnionWith(found);
         }
     }
+
+    /// <summary>Reads only the attached partitions of the tables that lack nothing else.</summary>
+    private async Task<CopyPlan> NarrowAsync(ISourceSnapshot view, CopyPlan plan, CancellationToken cancellation)
+    {
+        var tables = new List<ViewTable>();
+        foreach (var table in plan.Tables)
+        {
+            var name = table.Names.FullName;
+            var part = plan.AtView.PartitionsOf(name) is { } partitions && !IsKnownToDiffer(name)
+                ? await view.NarrowAsync(table, partitions, cancellation) : null;
+            tables.Add(part ?? table);
+        }
+        return plan.Narrowed(tables);
+    }
+
+    private bool IsKnownToDiffer(string table) => retained.IsRefused(table)
+        || cursor.Progress.Summary.Findings.Any(it => (it.Table ?? table) == table && TableCheck.IsOfComparison(it));
 
     /// <summary>Returns the tables that must join the copy, because their rows precede a migration.</summary>
     private async Task<HashSet<string>> ChooseEarlyAsync(

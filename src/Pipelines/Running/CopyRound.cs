@@ -46,7 +46,7 @@ internal sealed class CopyRound(TargetCursor cursor, RetainedRows retained, Copy
     /// <summary>Whether the round has left all that it has written in the target's open transaction.</summary>
     public bool IsAtomic => _prefetched is not null;
 
-    private CopyPlanner Planner => field ??= new(cursor, MayCarry, Strategy.CarriesDdl);
+    private CopyPlanner Planner => field ??= new(cursor, retained, MayCarry, Strategy.CarriesDdl);
 
     private CopyStrategy Strategy => new(_parts.Target.Abilities)
     {
@@ -90,7 +90,7 @@ internal sealed class CopyRound(TargetCursor cursor, RetainedRows retained, Copy
         plan = plan with { Selects = name => _parts.Selects(name) && !existing.Contains(name) };
         if (Strategy.MayDivide && batches.MaxRows is { } maxRows)
             plan = plan.Within(maxRows);
-        (view as SharedView)?.Choose(plan.Names);
+        (view as SharedView)?.Choose(plan.Names.Except(plan.Partial));
         Carried.UnionWith(plan.CarriedNames);
 
         await NoteKeptRowsAsync(plan, cancellation);

@@ -49,8 +49,12 @@ internal sealed class CopyStart(
     private void Announce(CopyPlan plan)
     {
         var state = plan.AtView;
-        foreach (var same in plan.Names.GroupBy(name => state.Tables[name].CopyReason))
-            _progress.Note("copy", $"copying {NameList.Of(same)}: {same.Key?.Clause}", reasonCode: same.Key?.Code);
+        foreach (var same in plan.Tables.GroupBy(
+            it => (it.IsPartial, Reason: state.Tables[it.Names.FullName].CopyReason), it => it.Names.FullName))
+        {
+            var (rows, reason) = (same.Key.IsPartial ? "the attached partitions of " : "", same.Key.Reason);
+            _progress.Note("copy", $"copying {rows}{NameList.Of(same)}: {reason?.Clause}", reasonCode: reason?.Code);
+        }
         if (state.CopiesAll is not null)
             _progress.Forget(it => !TableCheck.IsOfComparison(it)
                 && it.Name != TableCheck.ViewsOutdated && it.Name != WrittenPseudonyms.EarlierValues);
@@ -64,9 +68,9 @@ internal sealed class CopyStart(
         var adopts = state.OwnsAll || cursor.Policy.Adopts;
         var pace = cursor.NewPace();
         var described = await view.DescribeAsync(plan.Tables, cancellation);
-        var bounded = plan.Names.Where(it => !IsAtomic && state.BoundsOf(it) is not null && IsTrusted(it)).ToHashSet();
+        var partial = plan.Partial.ToHashSet();
         var behind = plan.Names.Where(name => plan.IsOnlyBehind(name) && IsTrusted(name)).ToHashSet();
-        _progress.BeginCopy(described);
+        _progress.BeginCopy([.. described.Where(it => !it.Table.IsPartial)]);
         await retained.ChooseAsync(
             cursor, plan, described, _search.ReadAsync(cursor.Position, at, JournalContent.Rows, cancellation));
         var from = cursor.Position;
@@ -101,6 +105,7 @@ internal sealed class CopyStart(
             return new TableOrder
             {
                 KeepsExtraRows = retained.Includes(name) || _parts.Kept?.Of(name)?.HasRows == true,
+                ReportsExtraRows = !partial.Contains(name),
                 MayHaveUsersRows = retained.WithUsersRows.Contains(name),
                 IsOnlyBehind = behind.Contains(name),
                 MayHaveLostRows = table is { KeepsUsersRows: false, IsRequested: false },
@@ -108,7 +113,6 @@ internal sealed class CopyStart(
                 AsksBeforeDeleting = table?.AsksBeforeDeleting == true,
                 MayBeOnlyCopy = table?.MayBeOnlyCopy == true,
                 DroppedPartition = table?.DroppedPartition,
-                Bounds = bounded.Contains(name) ? state.BoundsOf(name) : null,
                 AddedColumns = table?.AddedColumns ?? [],
                 ChangedColumns = table?.ChangedColumns ?? [],
             };

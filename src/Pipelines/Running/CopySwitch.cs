@@ -22,8 +22,7 @@ internal sealed class CopySwitch(
     private HashSet<string> Overwritten => [.. copy.Overwritten.Where(it => !retained.IsRefused(it))];
 
     /// <summary>The copied tables for whose changes up to the view the copied rows do not stand.</summary>
-    private HashSet<string> Replayed => cursor.Parts.Target.Abilities.OverwritesKeptTables ? [.. copy.Bounded]
-        : [.. copy.Bounded, .. retained.Replayed];
+    private HashSet<string> Replayed => cursor.Parts.Target.Abilities.OverwritesKeptTables ? [] : retained.Replayed;
 
     /// <summary>Before the load: lets the other tables continue, or reports why they wait.</summary>
     public async Task PrepareAsync(CopyStrategy strategy, CancellationToken cancellation)

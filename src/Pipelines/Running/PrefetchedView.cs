@@ -14,14 +14,14 @@ internal sealed class PrefetchedView(ISourceSnapshot whole, ISourceSnapshot pace
     public const int MaxRows = 200_000;
     private const long MaxBytes = 64 << 20;
 
-    private readonly Dictionary<string, List<IReadOnlyList<ChangeEntry>>> _tables = [];
+    private readonly Dictionary<(string Table, string? Parts), List<IReadOnlyList<ChangeEntry>>> _tables = [];
     private long _rows, _bytes;
 
     public override bool RunsQueries => false;
 
     public override bool CanCopy(ViewTable table) => false;
 
-    public bool Has(ViewTable table) => _tables.ContainsKey(table.Names.FullName);
+    public bool Has(ViewTable table) => _tables.ContainsKey(KeyOf(table));
 
     /// <summary>Returns false if the limits are exceeded.</summary>
     /// <param name="between">The journal's entries up to the view, which the same transaction writes.</param>
@@ -38,7 +38,7 @@ internal sealed class PrefetchedView(ISourceSnapshot whole, ISourceSnapshot pace
         await DescribeAsync(tables, cancellation);
         foreach (var table in tables)
         {
-            var batches = _tables[table.Names.FullName] = [];
+            var batches = _tables[KeyOf(table)] = [];
             await foreach (var batch in paced.ReadAsync(table, null, cancellation))
             {
                 if (!TryCount(batch))
@@ -56,8 +56,11 @@ internal sealed class PrefetchedView(ISourceSnapshot whole, ISourceSnapshot pace
     /// <summary>Only the source can apply a row filter. Its table is known to be within the limits.</summary>
     public override IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
         ViewTable table, string? condition, CancellationToken cancellation) => condition is null
-        ? _tables[table.Names.FullName].ToAsyncEnumerable()
+        ? _tables[KeyOf(table)].ToAsyncEnumerable()
         : base.ReadAsync(table, condition, cancellation);
+
+    private static (string, string?) KeyOf(ViewTable table) =>
+        (table.Names.FullName, table.Parts is { } parts ? string.Join('\n', parts) : null);
 
     private bool TryCount(IEnumerable<ChangeEntry> changes)
     {

@@ -7,9 +7,9 @@ using Millrace.Pipelines.Targets;
 namespace Millrace.Pipelines.Running;
 
 /// <summary>
-/// Chooses the tables whose extra rows a copy retains, because they are an archive's or may be the user's. The view
-/// cannot stand for their changes since the target's position, so they get those from the journal, and with them the
-/// source's deletes. Owned by one run.
+/// Chooses the tables whose extra rows a copy retains, because they are an archive's, may be the user's, or are outside
+/// the partitions that it reads. The view cannot stand for their changes since the target's position, so they get those
+/// from the journal, and with them the source's deletes. Owned by one run.
 /// </summary>
 internal sealed class RetainedRows
 {
@@ -51,6 +51,7 @@ internal sealed class RetainedRows
                 cursor.Progress.Find(Skipped(name));
         }
         Replayed.ExceptWith(skipped);
+        Replayed.UnionWith(plan.Partial);
 
         // Such a target has looked for the user's rows in the interrupted copy, and would now replace their table.
         var endangered = plan.NamesWhere(it => it.AsksBeforeDeleting).Except(WithUsersRows).Except(Archives);

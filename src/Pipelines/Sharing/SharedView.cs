@@ -29,15 +29,26 @@ internal sealed class SharedView(SharedCopy copy, IBlockView view, ViewRequest r
         return agrees;
     }
 
-    public override Task<IReadOnlyList<DescribedTable>> DescribeAsync(
-        IReadOnlyList<ViewTable> tables, CancellationToken cancellation) => copy.DescribeAsync(tables, cancellation);
+    public override async Task<IReadOnlyList<DescribedTable>> DescribeAsync(
+        IReadOnlyList<ViewTable> tables, CancellationToken cancellation) =>
+        [.. (await copy.DescribeAsync(tables, cancellation)).Zip(tables, (it, table) => it with { Table = table })];
+
+    /// <summary>The other reader may need all rows, so the whole table is described, and parts are not shared.
+    /// </summary>
+    public override async Task<ViewTable?> NarrowAsync(
+        ViewTable table, IReadOnlyList<string> partitions, CancellationToken cancellation)
+    {
+        await copy.DescribeAsync([table], cancellation);
+        return await base.NarrowAsync(table, partitions, cancellation);
+    }
 
     public override Task<IReadOnlyList<string?>> SplitAsync(
         ViewTable table, int ranges, CancellationToken cancellation) => copy.TableOf(table).SplitAsync(cancellation);
 
     public override IAsyncEnumerable<IReadOnlyList<ChangeEntry>> ReadAsync(
         ViewTable table, string? condition, CancellationToken cancellation) =>
-        Blocks.ToEventsAsync(table, copy.TableOf(table).ReadAsync(request, condition, cancellation), cancellation);
+        table.IsPartial ? base.ReadAsync(table, condition, cancellation)
+        : Blocks.ToEventsAsync(table, copy.TableOf(table).ReadAsync(request, condition, cancellation), cancellation);
 
     public override IAsyncEnumerable<ReadOnlyMemory<byte>> CopyAsync(
         ViewTable table, IReadOnlyList<string> columns, string? condition, CancellationToken cancellation) =>

@@ -94,6 +94,8 @@ internal sealed class Drops(
         OwnedTable table, IReadOnlyList<string>? usersColumns, CopyOrder order, CancellationToken cancellation)
     {
         var name = table.Names.FullName;
+        if (order.Partial.Contains(name))
+            return new(KeepsRows: true, [.. Kept.Of(name)?.Columns ?? [], .. usersColumns ?? []]);
         if (owners.OwnerOf(table.Place) is { } former && former != name && Kept.Of(former) is { } inherited)
         {
             await Kept.KeepAsync(name, inherited, cancellation);

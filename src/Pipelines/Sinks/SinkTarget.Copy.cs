@@ -117,6 +117,8 @@ internal sealed partial class SinkTarget
             order.Progress.Advance(table.FullName, rows.Count);
             count += rows.Count;
         }
+        if (source.IsPartial)
+            return;
         if (SharesTables)
             return; // The rule above this target compares the source's own rows.
         var isEmptied = mayDelete && count == 0 && !emptiesFirst;

@@ -11,6 +11,12 @@ internal sealed record CopyOrder(ISourceSnapshot View, IReadOnlyList<DescribedTa
     /// <summary>What concerns the table of a full name.</summary>
     public Func<string, TableOrder> Of { get; init; } = _ => new();
 
+    /// <summary>The full names of the tables that are <see cref="ViewTable.IsPartial"/>.</summary>
+    public IEnumerable<string> Partial => Tables.Where(it => it.Table.IsPartial).Select(it => it.Table.Names.FullName);
+
+    /// <summary>The order without those tables.</summary>
+    public CopyOrder WithoutPartial() => this with { Tables = [.. Tables.Where(it => !it.Table.IsPartial)] };
+
     /// <summary>How many tables or ranges are loaded or indexed at once.</summary>
     public int Jobs { get; init; } = 1;
 

@@ -4,9 +4,9 @@ namespace Millrace.Pipelines.Targets;
 
 /// <summary>
 /// Makes some tables of a target equal to a view of the source, whatever they contain. From its beginning until the
-/// switch, the pipeline writes no change to them. Only a table that is <see cref="Bounded"/> or keeps its extra rows
-/// gets the changes before the view: before the switch, or as <see cref="Overwritten"/> says. An interrupted copy is
-/// ordered again with a later view, and keeps what it has loaded where that is still right.
+/// switch, the pipeline writes no change to them. Only a table that keeps its extra rows gets the changes before the
+/// view: before the switch, or as <see cref="Overwritten"/> says. Each partial table is among those. An interrupted
+/// copy is ordered again with a later view, and keeps what it has loaded where that is still right.
 /// </summary>
 internal interface ITableCopy : IAsyncDisposable
 {
@@ -25,12 +25,6 @@ internal interface ITableCopy : IAsyncDisposable
     /// get their changes before that, so that no older change replaces a copied row.
     /// </summary>
     IEnumerable<string> Overwritten => [];
-
-    /// <summary>
-    /// The full names of the tables in which it replaces only the rows within <see cref="TableOrder.Bounds"/>. They
-    /// get their changes up to the view before the switch.
-    /// </summary>
-    IEnumerable<string> Bounded => [];
 
     /// <summary>Whether <see cref="StageAsync"/> returns by itself soon after <see cref="ViewLimit.IsExpired"/>.
     /// </summary>

@@ -8,7 +8,7 @@ internal sealed record TableOrder
     /// <summary>Whether it keeps the rows that the view lacks.</summary>
     public bool KeepsExtraRows { get; init; }
 
-    /// <summary>False if the view may withhold its rows, because a rule compares them.</summary>
+    /// <summary>False if the view may withhold rows, because a rule compares them or the table is partial.</summary>
     public bool ReportsExtraRows { get; init; } = true;
 
     /// <summary>
@@ -38,9 +38,6 @@ internal sealed record TableOrder
 
     /// <summary>Names the partitions that it has lost, unless a user has requested its copy.</summary>
     public string? DroppedPartition { get; init; }
-
-    /// <summary>A condition in the source's SQL, outside which its rows need no copy; null for none.</summary>
-    public string? Bounds { get; init; }
 
     /// <summary>The columns that it has gained, for which its old rows lack the source's values.</summary>
     public IReadOnlyList<string> AddedColumns { get; init; } = [];

@@ -1,6 +1,5 @@
 using Millrace.Client.Consuming;
 using Millrace.Connect.Cdc.Verification;
-using Millrace.Connect.Copying;
 using Millrace.Connect.Io;
 using Millrace.Pipelines.Topics.Formats;
 using Millrace.Schemas.Converters;
@@ -22,9 +21,6 @@ internal sealed class LiveRows(EventFormat format, string topic, IReadOnlyList<s
 
     /// <summary>Receives each event in plain JSON, also those that later ones replace.</summary>
     public ClearValues? Clear { get; init; }
-
-    /// <summary>Only the rows of these keys are kept; null for all.</summary>
-    public AttachedKeys? Within { get; init; }
 
     /// <summary>Whether a record has another format, so that its row is not known.</summary>
     public bool HasUnreadable { get; private set; }
@@ -55,8 +51,6 @@ internal sealed class LiveRows(EventFormat format, string topic, IReadOnlyList<s
         }
         if (decoded.Envelope is { } envelope)
             Clear?.ReadEvent(envelope);
-        if (Within?.Excludes(decoded.Key) == true)
-            return;
         var change = EventOf(decoded);
         var isMatched = (change.Key ?? change.Before) is { } replaced && Take(replaced) is not null;
         if (change.Key is null)

@@ -1,12 +1,10 @@
 using Millrace.Client.Consuming;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
-using Millrace.Connect.Copying;
 using Millrace.Connect.Io;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Transforms;
-using Millrace.Pipelines.Topics.Formats;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Tables;
 
@@ -21,7 +19,6 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
     private const int RecordsPerReport = 1000;
     private readonly TopicFold _topic = new(access, table.Topic);
     private readonly ComparableRecords _comparable = new(access.Config);
-    private readonly DebeziumFormat _format = new();
     private readonly DigestStore _digests = new(KeySweep.KeysPerPass);
 
     /// <summary>How often the topic has each row without a key. Only kept where no truncate may be written.</summary>
@@ -43,9 +40,6 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
 
     /// <summary>Receives each of the table's events, also those that later ones replace.</summary>
     public ClearValues? Clear { get; init; }
-
-    /// <summary>Only the rows of these keys are kept; null for all.</summary>
-    public AttachedKeys? Within { get; init; }
 
     /// <summary>The last event of a row since the last truncate; null if there is none.</summary>
     public byte[]? LastEvent { get; private set; }
@@ -186,18 +180,12 @@ internal sealed class PublishedRows(TopicAccess access, JournalTable table, int 
             return;
         }
         HasKeys |= isOwn;
-        if (IsOutside(record))
-            return;
         var place = PlaceOf(SweptKeys.Digest(key), record.Partition);
         if (isRow)
             Events.Set(place, new Event(record.Offset, (ulong)DigestOf(record), record.Partition, IsLive: true));
         else
             Take(place);
     }
-
-    /// <summary>A row that was too large counts anywhere, because each copy withdraws its finding.</summary>
-    private bool IsOutside(ReadRecord record) => Within is { } keys && record.Header(LargeEvents.Header) is null
-        && keys.Excludes(_format.TryDecode(table.Topic, record with { ValueBytes = default })?.Key);
 
     private void Migrate(Migration migration, long offset)
     {

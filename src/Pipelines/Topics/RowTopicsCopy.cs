@@ -55,12 +55,8 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
     {
         await output.FlushAsync(stop); // The comparison must see the changes before the view.
         foreach (var described in order.Tables.Where(table => table.Creation?.Table.IsUnlogged != true))
-        {
-            var isWhole = topics.Routes.Find(described.Table.Names.FullName)
-                is { IsOutdated: false, HasNewKeys: false, Origins: [] };
-            var bounds = isWhole ? order.Of(described.Table.Names.FullName).Bounds : null;
-            await CopyAsync(described, AttachedKeys.Of(bounds, described), stop);
-        }
+            await (described.Table.IsPartial
+                ? WriteRowsAsync(described.Table, _ => true, stop) : CopyAsync(described, stop));
         await output.FlushAsync(stop);
     }, cancellation);
 
@@ -70,7 +66,7 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
 
     public ValueTask DisposeAsync() => default;
 
-    private async Task CopyAsync(DescribedTable described, AttachedKeys? attached, CancellationToken cancellation)
+    private async Task CopyAsync(DescribedTable described, CancellationToken cancellation)
     {
         var table = topics.Routed(described.Table.Names);
         var name = table.FullName;
@@ -80,7 +76,6 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
         using var live = new LiveRows(topics.Format, table.Topic, described.Row is null ? null : described.Key)
         {
             Clear = clear,
-            Within = attached,
         };
         await foreach (var record in ReadAsync(table, ranges, cancellation))
             live.Apply(record);
@@ -91,17 +86,10 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
         _written = 0;
         var source = await order.View.SourceBlockAsync(described.Table, cancellation);
         _source = order.Incomplete.Contains(name) ? source : EventText.WithMarker(source, SourcePosition.Incremental);
-        if (attached is not null)
-            await WriteRowsAsync(described.Table, attached.Condition, row => live.Lacks(row.Record), cancellation);
-        else if (!await TryRefillAsync(described, ranges, live, cancellation))
+        if (!await TryRefillAsync(described, ranges, live, cancellation))
             await CopyFromSourceAsync(described, ranges, live, cancellation);
         if (_written > 0 && !order.Incomplete.Contains(name))
             Context.Repaired(name, _written);
-        if (attached is null)
-            return;
-        await output.FlushAsync(cancellation); // A further comparison must see these rows.
-        if (live.HasExtra)
-            await CopyAsync(described, attached: null, cancellation);
     }
 
     /// <summary>Whether all rows have got the table's present columns from the topic's own events.</summary>
@@ -159,7 +147,7 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
         if (deletesFirst)
             await DeleteAsync(table, ranges, it => live.TakeExtra(it, onlyFormerKeys: hasOtherFields), cancellation);
         var writesAll = deletesFirst && described.Key.Count > 0;
-        await WriteRowsAsync(described.Table, null, row => live.Lacks(row.Record) || writesAll, cancellation);
+        await WriteRowsAsync(described.Table, row => live.Lacks(row.Record) || writesAll, cancellation);
         if (!order.Of(name).KeepsExtraRows && live.HasExtra)
             await DeleteAsync(table, ranges, record => live.TakeExtra(record, onlyFormerKeys: false), cancellation);
     }
@@ -176,11 +164,10 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
         }
     }
 
-    private async Task WriteRowsAsync(
-        ViewTable table, string? condition, Func<ChangeEntry, bool> isDue, CancellationToken cancellation)
+    private async Task WriteRowsAsync(ViewTable table, Func<ChangeEntry, bool> isDue, CancellationToken cancellation)
     {
         var isInitial = order.Incomplete.Contains(table.Names.FullName);
-        await foreach (var rows in order.View.ReadAsync(table, condition, cancellation))
+        await foreach (var rows in order.View.ReadAsync(table, null, cancellation))
         {
             foreach (var row in rows.Where(isDue))
             {

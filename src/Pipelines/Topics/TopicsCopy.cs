@@ -32,10 +32,6 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
     /// <summary>Notes that the topics are complete. The rows are in place already.</summary>
     public required Func<CancellationToken, Task> Switch { get; init; }
 
-    /// <summary>Whether a topic has had every change since its last copy, and its rows have their present form.
-    /// </summary>
-    public required Func<string, bool> IsWhole { get; init; }
-
     /// <summary>Receives the <see cref="WholeTopic.Start"/> of each topic that is compared with all rows.</summary>
     public required Dictionary<string, long> Starts { get; init; }
 
@@ -51,11 +47,8 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
     {
         await output.FlushAsync(stop); // The comparison must see the changes before the view.
         foreach (var described in order.Tables.Where(table => table.Creation?.Table.IsUnlogged != true))
-        {
-            var bounds = IsWhole(described.Table.Names.Topic) ? order.Of(described.Table.Names.FullName).Bounds : null;
-            var attached = AttachedKeys.Of(bounds, described);
-            await CopyAsync(described, attached, stop);
-        }
+            await (described.Table.IsPartial
+                ? WriteRowsAsync(described.Table, _ => true, stop) : CopyAsync(described, stop));
         await ReleaseAsync(next: null, stop);
         await output.FlushAsync(stop);
     }, cancellation);
@@ -66,7 +59,7 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
 
     public ValueTask DisposeAsync() => default;
 
-    private async Task CopyAsync(DescribedTable described, AttachedKeys? attached, CancellationToken cancellation)
+    private async Task CopyAsync(DescribedTable described, CancellationToken cancellation)
     {
         var hasKey = described is { Key.Count: > 0 } or { Row: null };
         var table = described.Table;
@@ -76,7 +69,6 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
         using var published = new PublishedRows(access, table.Names, ranges.Count)
         {
             KeepsExtraRows = order.Of(name).KeepsExtraRows,
-            Within = attached,
             Clear = await Hidden.BeginAsync(table.Names, cancellation),
         };
         if (records > 0)
@@ -88,31 +80,31 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
             Starts[table.Names.Topic] = published.AfterTruncate;
             return;
         }
-        var needsTruncate = !published.KeepsExtraRows && (!hasKey || published.KeylessSum is not null);
-        if (needsTruncate && attached is null)
+        if (!published.KeepsExtraRows && (!hasKey || published.KeylessSum is not null))
             await TruncateAsync(published, table.Names, cancellation);
-        if (attached is null)
-            Starts[table.Names.Topic] = published.Start;
+        Starts[table.Names.Topic] = published.Start;
+        var written = await WriteRowsAsync(table, row => published.Lacks(row.Record), cancellation);
+        written += await DeleteExtraAsync(published, table.Names, cancellation);
+        if (written > 0 && !order.Incomplete.Contains(name))
+            Context.Repaired(name, written);
+    }
+
+    /// <summary>Returns the number of events.</summary>
+    private async Task<long> WriteRowsAsync(
+        ViewTable table, Func<ChangeEntry, bool> isDue, CancellationToken cancellation)
+    {
         var written = 0L;
-        await foreach (var rows in order.View.ReadAsync(table, attached?.Condition, cancellation))
+        await foreach (var rows in order.View.ReadAsync(table, null, cancellation))
         {
-            foreach (var row in rows.Where(row => published.Lacks(row.Record)))
+            foreach (var row in rows.Where(isDue))
             {
                 await WriteAsync(row, cancellation);
                 written++;
             }
-            order.Progress.Advance(name, rows.Count);
+            order.Progress.Advance(table.Names.FullName, rows.Count);
             await CommitIfDueAsync(cancellation);
         }
-        if (attached is null)
-            written += await DeleteExtraAsync(published, table.Names, cancellation);
-        if (written > 0 && !order.Incomplete.Contains(name))
-            Context.Repaired(name, written);
-        if (attached is null)
-            return;
-        await output.FlushAsync(cancellation); // A further comparison must see these rows.
-        if (needsTruncate || published.ExtraKeys().Any())
-            await CopyAsync(described, attached: null, cancellation);
+        return written;
     }
 
     /// <summary>Returns the number of tombstones.</summary>

@@ -188,7 +188,8 @@ internal sealed class TopicsTarget : ITarget
         Invariant.That(order.Missed.Count == 0); // The migrations before the view have come as changes.
         if (_rows is { } prepared)
             await _output.GuardAsync(stop => prepared.PrepareAsync(order, stop), cancellation);
-        var tables = order.Tables.Select(described => Routed(described.Table.Names)).ToList();
+        var whole = order.WithoutPartial();
+        var tables = whole.Tables.Select(described => Routed(described.Table.Names)).ToList();
         await LookAsync(tables, cancellation);
 
         // The copy writes each row that a topic lacks, and so finds those again that are still too large.
@@ -204,7 +205,7 @@ internal sealed class TopicsTarget : ITarget
                 Switch = stop =>
                 {
                     _topics.Restore(tables.Select(table => table.Topic));
-                    rows.Restore(order);
+                    rows.Restore(whole);
                     return LookAsync(tables, stop);
                 },
             };
@@ -215,13 +216,12 @@ internal sealed class TopicsTarget : ITarget
         return new TopicsCopy(order with { Tables = unfilled }, _output, _access, _router)
         {
             Context = _context,
-            IsWhole = topic => _whole.Find(topic) is { Reshapes: 0, Former: null } && !_topics.IsLost(topic),
             Starts = starts,
             FillStep = _refills.Next is null ? null : ContinueRefillsAsync,
             Switch = stop =>
             {
                 _topics.Restore(tables.Select(table => table.Topic));
-                _whole.Restore(order, starts);
+                _whole.Restore(whole, starts);
                 _refills.Renew([]);
                 return LookAsync(tables, stop);
             },

@@ -17,13 +17,28 @@ internal sealed class TablesCopy(CopyOrder order, Dictionary<ViewTable, Captured
 {
     private readonly ConcurrentDictionary<ViewTable, StagedRows> _staged = [];
 
-    public bool RunsBesideWrites => true;
+    public bool RunsBesideWrites => !order.Partial.Any();
+
+    /// <summary>Writes a partial table's rows in the open epoch. The changes up to the view, which follow in that
+    /// epoch, leave each of them as the view has it.</summary>
+    public required Func<IReadOnlyList<ChangeEntry>, CancellationToken, Task> Insert { get; init; }
 
     public required bool IsDivisible { get; init; }
 
-    public Task StageAsync(CancellationToken cancellation) => Parallel.ForEachAsync(
-        tables.Keys.OrderByDescending(table => table.EstimatedRows),
-        new ParallelOptions { MaxDegreeOfParallelism = order.Jobs, CancellationToken = cancellation }, StageAsync);
+    public async Task StageAsync(CancellationToken cancellation)
+    {
+        await Parallel.ForEachAsync(
+            tables.Keys.OrderByDescending(table => table.EstimatedRows),
+            new ParallelOptions { MaxDegreeOfParallelism = order.Jobs, CancellationToken = cancellation }, StageAsync);
+        foreach (var table in order.Tables.Select(it => it.Table).Where(it => it.IsPartial))
+        {
+            await foreach (var rows in order.View.ReadAsync(table, condition: null, cancellation))
+            {
+                await Insert(rows, cancellation);
+                order.Progress.Advance(table.Names.FullName, rows.Count);
+            }
+        }
+    }
 
     public Task SwitchAsync(CancellationToken cancellation) => put([.. _staged.Values], cancellation);
 

@@ -93,13 +93,15 @@ internal sealed class TablesTarget : ITarget
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
         await _describer.ReadFactsAsync(cancellation);
-        var tables = order.Tables.ToDictionary(table => table.Table,
+        var tables = order.WithoutPartial().Tables.ToDictionary(table => table.Table,
             table => _describer.Of(table, _tables.GetValueOrDefault(table.Table.Names.FullName), order));
         var keyless = tables.Where(table => table.Value.Key.Count == 0).ToList();
         if (keyless.Count > 0 && !order.View.Position.Covers(await order.View.EndAsync(cancellation)))
             keyless.ForEach(table => tables[table.Key] = table.Value with { MayRepeatRows = true });
         return new TablesCopy(order, tables, _session, _describer.HasDocuments, SwitchAsync)
         {
+            Insert = WriteAsync,
+
             // After the loss of the store, the catalog would take the tables of a later batch for dropped.
             IsDivisible = _describer.OnceStored.All(_tables.ContainsKey),
         };

@@ -61,7 +61,7 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
 
     /// <summary>Changes a table's <see cref="Partition"/> without events.</summary>
     public void Attach(string table) => Commit(
-        Tables.SetItem(table, Tables[table] ^ Partition), new CopyEntry([table], "attached") { Bounds = "p" });
+        Tables.SetItem(table, Tables[table] ^ Partition), CopyEntry.OfAttached(table, "p"));
 
     /// <summary>Makes one transaction of all that an action commits.</summary>
     public void Transact(Action commits)
@@ -131,6 +131,10 @@ internal sealed class SimSource(PipelineWorld world) : ICopySource
             IReadOnlyList<ViewTable> tables, CancellationToken cancellation) =>
             Task.FromResult<IReadOnlyList<DescribedTable>>(
                 [.. tables.Select(table => new DescribedTable(table, null, [], null))]);
+
+        public Task<ViewTable?> NarrowAsync(
+            ViewTable table, IReadOnlyList<string> partitions, CancellationToken cancellation) =>
+            Task.FromResult<ViewTable?>(table with { Parts = partitions });
 
         public Task<LogPosition> EndAsync(CancellationToken cancellation) => Task.FromResult(Position);
 

@@ -66,10 +66,7 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
             .SetItems(names.Except(_open.Keys).Select(name => KeyValuePair.Create(name, -1L)));
         if (!order.IsAtomic || world.Bug == PipelineBug.AtomicCopyCommitsItsDdl)
             await StoreAsync(_claimed with { Tables = _open });
-        return new Copy(this, world, names, order)
-        {
-            Bounded = names.FindAll(name => order.Of(name).Bounds is not null),
-        };
+        return new Copy(this, world, names, order);
     }
 
     public ValueTask DisposeAsync() => default;
@@ -104,8 +101,6 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
 
         public bool IsDivisible => true;
 
-        public required IEnumerable<string> Bounded { get; init; }
-
         public async Task StageAsync(CancellationToken cancellation)
         {
             (var interruption, world.Interruption) = (world.Interruption, null);
@@ -125,14 +120,14 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
             }
             var rows = world.Bug == PipelineBug.CopyReadsOutsideItsView ? world.Source.Tables
                 : world.Source.TablesAt(order.View.Position);
-            foreach (var name in Bounded.Where(rows.ContainsKey).ToList())
+            foreach (var name in order.Partial.Where(rows.ContainsKey).ToList())
             {
                 var others = target._open[name] & ~SimSource.Partition;
                 rows = rows.SetItem(name, others | (rows[name] & SimSource.Partition));
             }
             world.Kept.AddRange(names.Where(it => order.Of(it).KeepsExtraRows).Where(
                 name => rows.Contains(KeyValuePair.Create(name, target._open.GetValueOrDefault(name)))));
-            world.Copies.Add(string.Join(' ', names.Except(Bounded)));
+            world.Copies.Add(string.Join(' ', names.Except(order.Partial)));
             return world.Call(() => target._open = target._open.SetItems(rows.Where(it => names.Contains(it.Key))));
         }
 

@@ -13,9 +13,12 @@ internal sealed record UnreadTable(TableDescription Table)
     /// <summary>The bounds of that partition as a condition; null for all rows.</summary>
     public string? Condition { get; init; }
 
-    /// <summary>Whether that partition was captured before, so that a target may have its rows in other bounds.
+    /// <summary>Whether that partition was captured before, so that a target may have rows that it has lost.
     /// </summary>
     public bool WasAttached { get; init; }
+
+    /// <summary>The id of that partition, if its rows are all that a reader lacks.</summary>
+    public string? InsertedPartition => Partition is { Oid: var oid } && !WasAttached ? $"{oid}" : null;
 
     /// <summary>Whether the rows are new to the connector, rather than missing because of a gap.</summary>
     public bool IsNew { get; init; }

@@ -63,11 +63,9 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
         if (!queue.Tables.Any(read => read.IsRequired))
             return queue;
         var tables = queue.Tables.ToLookup(read => read.IsRequired);
-        foreach (var same in tables[true].GroupBy(it => it is { IsAttach: true, Select: null } ? it.Filter : null))
-        {
-            var order = CopyEntry.Of([.. same.Select(read => read.Table).Distinct()], CopyCause.UnloggedRows);
-            copy(order with { Bounds = same.Key });
-        }
+        foreach (var same in tables[true].GroupBy(read => read.Partition, read => read.Table))
+            copy(same.Key is { } partition ? CopyEntry.OfAttached(same.First(), partition)
+                : CopyEntry.Of([.. same.Distinct()], CopyCause.UnloggedRows));
         return queue with { Tables = [.. tables[false]] };
     }
 
@@ -152,9 +150,9 @@ internal sealed class JournalStart(CaptureContext context, JournalLoop journal)
     /// <param name="tables">Full names; null for all.</param>
     public void Copy(IReadOnlyList<string>? tables, CopyCause cause) => Copy(CopyEntry.Of(tables, cause));
 
-    private void Copy(CopyEntry order)
+    public void Copy(CopyEntry order)
     {
-        var ordered = _notes.OfType<CopyEntry>().Where(copy => copy.Bounds is null)
+        var ordered = _notes.OfType<CopyEntry>().Where(copy => copy.Partitions is null)
             .SelectMany(copy => copy.Tables ?? []);
         var tables = order.Tables?.Except(ordered).ToList();
         if (tables is not [])

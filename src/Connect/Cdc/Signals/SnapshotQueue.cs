@@ -97,6 +97,9 @@ internal sealed record TableSnapshot(string Table, string Signal)
     /// <summary>Whether the topic has never had these rows, such as those of an attached partition.</summary>
     public bool IsAttach { get; init; }
 
+    /// <summary>For a journal: the id of the attached partition whose rows are all that it lacks.</summary>
+    public string? Partition { get; init; }
+
     /// <summary>Whether this is the only record that the topic lacks rows, so a signal must not discard it.</summary>
     [JsonIgnore]
     public bool IsRequired => IsResync || IsAttach;

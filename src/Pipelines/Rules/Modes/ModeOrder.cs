@@ -145,7 +145,6 @@ internal sealed class ModeOrder(ModeTables tables, CopyOrder order, TargetContex
             ReportsExtraRows = false,
             MayHaveUsersRows = false,
             DroppedPartition = null,
-            Bounds = null,
             AddedColumns = [],
             ChangedColumns = [],
         },

@@ -3,6 +3,7 @@ using Millrace.Connect.Journal;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Stored;
 using Millrace.Connect.Verifying;
+using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
@@ -30,6 +31,8 @@ internal sealed class VersionRepair(ModeTables tables, TableVersions versions, C
 
     private string Name => table.Source.Table.Names.FullName;
 
+    private bool IsPartial => table.Source.Table.IsPartial;
+
     private ModeLayout Layout => versions.Layout;
 
     private IEnumerable<int> SourcePlaces =>
@@ -50,6 +53,8 @@ internal sealed class VersionRepair(ModeTables tables, TableVersions versions, C
             await CatchUpAsync(new Queue<RowVersion>(fills), cancellation);
         }
 
+        if (IsPartial && _hasGap)
+            throw TableRefusedException.CopyOf(Name, CopyReasons.MissingValue);
         if (fills.Count == 0 || _hasGap)
             await CompareAllAsync(cancellation);
         await tables.PublishAsync(cancellation);
@@ -60,11 +65,11 @@ internal sealed class VersionRepair(ModeTables tables, TableVersions versions, C
         // For each row that is not deleted: whether the view has it.
         using var store = new DigestStore();
         var live = store.NewMap<bool>();
-        await ScanAsync(rows =>
+        await (IsPartial ? tables.PublishAsync(cancellation) : ScanAsync(rows =>
         {
             Array.ForEach(rows, row => live.Set(DigestOf(row), false));
             return Task.CompletedTask;
-        }, cancellation);
+        }, cancellation));
         await foreach (var rows in order.View.ReadAsync(table.Source.Table, null, cancellation))
         {
             await CompareAsync(rows, live, cancellation);
@@ -97,7 +102,7 @@ internal sealed class VersionRepair(ModeTables tables, TableVersions versions, C
     private async Task CatchUpAsync(Queue<RowVersion> fills, CancellationToken cancellation)
     {
         // The order tells the user's rows from deleted ones only if the journal has every change.
-        _hasGap = !order.Of(Name).MayHaveUsersRows;
+        _hasGap = !order.Of(Name).MayHaveUsersRows && !IsPartial;
         var reader = new VersionReader(Layout) { Displaced = table.Displaced };
         var waiting = new List<VersionChange>();
         await foreach (var entries in order.ChangesOf(Name, cancellation))

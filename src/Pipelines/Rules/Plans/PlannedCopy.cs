@@ -15,8 +15,6 @@ internal sealed class PlannedCopy(ITableCopy copy, List<CopySteps> rules, IReadO
 
     public IEnumerable<string> Overwritten => copy.Overwritten.Except(versioned);
 
-    public IEnumerable<string> Bounded => copy.Bounded;
-
     public bool StopsAtExpiry => copy.StopsAtExpiry;
 
     public bool IsPartial => copy.IsPartial;

@@ -79,7 +79,6 @@ internal sealed record TablePlan
     /// <summary>Takes from a copy's order what holds only for the source's values.</summary>
     public TableOrder Amend(TableOrder order) => order with
     {
-        Bounds = MayHideValues ? null : order.Bounds,
         AddedColumns = [.. order.AddedColumns.Where(column => Pseudonyms?.Excludes(column) != true)],
         IsOnlyBehind = order.IsOnlyBehind && KeepsSourceValues,
         KeepsValuesOf = column => Pseudonyms?.Hides(column) != true && Casts?.Converts(column) != true,
