@@ -23,7 +23,7 @@ public sealed class ClickHouseScheme() : TargetScheme("clickhouse")
         TakesLateWrites = true,
         Swap = "EXCHANGE TABLES",
         StandIn = "clickhouse-local with its HTTP server",
-        Alters = Alterations.OfColumns | Alterations.FillColumn | Alterations.RenameTable,
+        Alters = Alterations.OfColumns | Alterations.FillColumn | Alterations.RenameTable | Alterations.RefineColumn,
         MaxDigits = MaxDigits,
         Years = (FirstYear, LastYear),
     };

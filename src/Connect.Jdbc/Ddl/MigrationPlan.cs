@@ -76,9 +76,6 @@ internal abstract class MigrationPlan(Migration migration, TableName name, Table
 {
     public IReadOnlyList<TranslatedColumn> Translated { get; init; } = [];
 
-    /// <summary>The new indexes of another product's table. Their SQL is the target's.</summary>
-    public IReadOnlyList<PartDefinition> Indexes { get; init; } = [];
-
     /// <summary>The names of the dropped columns that stay.</summary>
     public IReadOnlyList<string> RetainedColumns { get; init; } = [];
 

@@ -115,7 +115,7 @@ internal sealed partial class Translation
     }
 
     /// <summary>Translates a plain index; null if the target cannot index one of its columns.</summary>
-    public PartDefinition? IndexOf(TableDefinition table, PartDefinition index)
+    private PartDefinition? IndexOf(TableDefinition table, PartDefinition index)
     {
         var names = table.NamesOf(index.Columns);
         var columns = names.ConvertAll(Indexed);

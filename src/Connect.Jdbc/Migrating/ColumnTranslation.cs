@@ -16,7 +16,8 @@ namespace Millrace.Connect.Jdbc.Migrating;
 /// <param name="migration">With the pipeline's casts.</param>
 internal sealed partial class ColumnTranslation(Migration migration, SqlDialect dialect)
 {
-    private const Alterations Translatable = Alterations.OfColumns | Alterations.FillColumn;
+    private const Alterations Translatable =
+        Alterations.OfColumns | Alterations.FillColumn | Alterations.RefineColumn;
 
     /// <summary>One of MySQL's indexes holds this many columns of the longest mapped varchar.</summary>
     private const int MaxIndexedTexts = 3;
@@ -26,16 +27,16 @@ internal sealed partial class ColumnTranslation(Migration migration, SqlDialect 
     /// <summary>The columns that need more than a name and a type. Empty if any of them needs a copy.</summary>
     public List<TranslatedColumn> Columns()
     {
-        if (IsToPostgres == (migration.Product == TypeMapping.Postgres) || !Translatable.HasFlag(migration.Changes))
+        var translatable = IsToPostgres ? Translatable | Alterations.RespellKey : Translatable;
+        if (IsToPostgres == (migration.Product == TypeMapping.Postgres) || !translatable.HasFlag(migration.Changes))
             return [];
         if (MySqlColumnEdits.DroppedDefaultOf(migration) is { } column)
             return IsPlain(column) && NameOfType(column) != "enum" ? [new(column.Id, Fill: null, Default: null)] : [];
-        if (IsToPostgres && !MySqlColumnEdits.OnlyAddsAndRetypes(migration))
-            return [];
         List<TranslatedColumn?> columns =
         [
             .. migration.Added.Where(it => it.IsFilled || it.NotNull || it.Default is not null).Select(Filled),
-            .. migration.Kept.Where(it => !it.Old.IsDeclaredLike(it.New)).Select(it => Redeclared(it.Old, it.New)),
+            .. IsToPostgres ? migration.Kept.Where(it => it.Old.Type != it.New.Type).Select(it => Retyped(it.New))
+                : migration.Kept.Where(it => !it.Old.IsDeclaredLike(it.New)).Select(it => Redeclared(it.Old, it.New)),
         ];
         return columns.Contains(null) ? [] : [.. columns.OfType<TranslatedColumn>()];
     }
@@ -47,19 +48,18 @@ internal sealed partial class ColumnTranslation(Migration migration, SqlDialect 
             return false;
         if (migration.Before?.Find(column.Id) is not { } old)
             return present.Find(now.Name) is null;
-        if (present.Find(old.Name) is not { IsCounted: false } own)
+        if (present.Find(old.Name) is not { } own || (own.IsCounted && !IsToPostgres))
             return false;
         if (old.Type == now.Type && old.NotNull == now.NotNull)
             return true;
         var (type, usual) = (dialect.Parse(own.Type), TypeOf(old));
-        if (!type.Covers(usual) || !usual.Covers(type) || (own.Default is null) != (column.Default is null))
+        if (!type.Covers(usual) || !usual.Covers(type))
             return false;
-
-        // MariaDB's MODIFY drops a column's own check.
         if (IsToPostgres)
-            return !present.AllParts.Any(part => part.Role == PartRole.Check && part.Uses?.Contains(own.Id) != false);
+            return true; // It changes a type without declaring the column again.
         var isLongText = TypeOf(now) is { Kind: LogicalKind.String, Length: null };
         return new MySqlClause(own.Clause) is { Collation: null, Comment: null, Check: null, IsInvisible: false }
+            && (own.Default is null) == (column.Default is null)
             && present.AllParts.Where(part => part.Columns?.Contains(own.Id) == true)
                 .All(part => !isLongText && part is { Parent: null, Columns.Count: <= MaxIndexedTexts });
     }
@@ -82,13 +82,16 @@ internal sealed partial class ColumnTranslation(Migration migration, SqlDialect 
         _ => null,
     };
 
+    private static TranslatedColumn? Retyped(ColumnDefinition column) =>
+        column is { Cast: null or { Type: null }, IsMasked: false } ? new(column.Id, Fill: null, Default: null) : null;
+
     private bool IsPlain(ColumnDefinition column) =>
         column is { Cast: null, IsMasked: false, IsCounted: false, Generated: null }
         && !migration.Table.Key.Contains(column.Name) && !IsPadded(column);
 
     private TranslatedColumn? Filled(ColumnDefinition column)
     {
-        if (column is not { IsFilled: true, Fill: { } value } || !IsPlain(column)
+        if (!column.IsFilled || (column.Fill ?? column.OtherFill) is not { } value || !IsPlain(column)
             || (IsToPostgres ? value : InMySql(column, value)) is not { } text
             || new PortableDefault(DefaultForm.Constant, text).SqlFor(TypeOf(column), dialect) is not { } fill)
             return null;
@@ -101,7 +104,7 @@ internal sealed partial class ColumnTranslation(Migration migration, SqlDialect 
     /// </summary>
     private TranslatedColumn? Redeclared(ColumnDefinition old, ColumnDefinition now)
     {
-        var translatable = old with { Type = now.Type, NotNull = old.NotNull || (now.NotNull && !IsToPostgres) };
+        var translatable = old with { Type = now.Type, NotNull = old.NotNull || now.NotNull };
         return IsPlain(now) && now.IsDeclaredLike(translatable) ? WithDefault(now, fill: null) : null;
     }
 

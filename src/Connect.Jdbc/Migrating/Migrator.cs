@@ -96,11 +96,8 @@ internal class Migrator(Database database, Action<Notice> log, Action<Finding>? 
             && _runner.Deletions.Decide(Removal.DroppedTable) == Verdict.Delete)
             throw LeftToCopy(run, "the table has additions of yours, which stay if the source only replaces it");
         run = run with { Work = work };
-        if (pipeline is not null)
-        {
-            var indexes = await pipeline.TranslateIndexesAsync(migration, run.Name, cancellation);
-            run = run with { Indexes = indexes ?? throw LeftToCopy(run, "its indexes must be compared") };
-        }
+        if (pipeline is not null && await pipeline.KeepsActiveConstraintAsync(migration, run.Former, cancellation))
+            throw LeftToCopy(run, "it may drop a constraint that changes rows");
         await AlterAsync(run, existing, cancellation);
         pipeline?.Kept.ReportColumns(migration.Table.FullName, run.RetainedColumns);
     }
@@ -235,8 +232,7 @@ internal class Migrator(Database database, Action<Notice> log, Action<Finding>? 
     }
 
     protected Task RecordAsync(Run run, TableDefinition? shown, CancellationToken cancellation) =>
-        pipeline?.RecordAsync(run.Migration, (run.Former, run.Name), shown, run.Indexes, cancellation)
-        ?? Task.CompletedTask;
+        pipeline?.RecordAsync(run.Migration, (run.Former, run.Name), shown, cancellation) ?? Task.CompletedTask;
 
     protected async Task RunAsync(Run run, MigrationStep step, CancellationToken cancellation)
     {
@@ -279,7 +275,5 @@ internal class Migrator(Database database, Action<Notice> log, Action<Finding>? 
         public required List<string> RetainedColumns { get; init; }
 
         public UsersWork? Work { get; init; }
-
-        public List<PartDefinition> Indexes { get; init; } = [];
     }
 }

@@ -3,6 +3,7 @@ using Millrace.Connect.Jdbc.Ddl;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.MySql.Ddl;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
@@ -24,9 +25,16 @@ internal sealed class ProductPair(Database database)
         });
     }
 
-    /// <inheritdoc cref="MySqlStatements.MayReplaceIndex"/>
-    public static bool MayReplaceIndex(Migration migration, TableDefinition present) =>
-        MySqlStatements.MayReplaceIndex(migration, present);
+    /// <summary>PostgreSQL's migration does not say whether a dropped index was unique.</summary>
+    public static bool MayDropConstraint(Migration migration) => MySqlStatements.DropsConstraint(migration)
+        || (migration.Before?.AllParts ?? []).ExceptBy(migration.Table.AllParts.Select(it => it.Id), it => it.Id).Any();
+
+    /// <summary>
+    /// Whether a part of the target changes rows instead of refusing one. MySQL's cascades are repeated by the target's
+    /// foreign keys, and an upsert in MySQL replaces the row that has a unique value.
+    /// </summary>
+    public bool ActsOnRows(PartDefinition part) => database.Settings.Url.Product == Product.MySql
+        ? part.Role == PartRole.Unique : SchemaPlan.HasCascade(part.Parent?.Actions ?? "");
 
     /// <param name="nameOf">Gives the target's name for a schema and table of the source.</param>
     public RelationalFacts FactsOf(
@@ -49,26 +57,20 @@ internal sealed class ProductPair(Database database)
                 LacksDetails = lacksStatement || isRenamed,
             };
         }
-        var translatesParts = IndexesOf(migration).Count > 0;
+        var sharesClauses = isFromMySql && product == Product.MySql;
+        var isWhollyTranslated = translated.Count > 0
+            && (MySqlColumnEdits.OnlyExtends(migration) || MySqlColumnEdits.DroppedDefaultOf(migration) is not null);
         return facts with
         {
             Origin = DefinitionOrigin.OtherProduct,
-            LacksDetails = lacksStatement || (MySqlStatements.MayChangeDetails(migration) && !translatesParts),
-            TranslatesParts = translatesParts,
+            LacksDetails = lacksStatement || (MySqlStatements.MayChangeDetails(migration) && !isWhollyTranslated),
+            TakesDetailsLater = database.Settings is { FollowsMigrations: true, KeepsFields: true }
+                && !database.Settings.HasMode(table.FullName) && !lacksStatement && !sharesClauses,
             TranslatesColumns = translated.Count > 0,
-            SharesClauses = isFromMySql && product == Product.MySql,
+            SharesClauses = sharesClauses,
             AddsCascade = MySqlStatements.AddsCascade(migration),
             SharedName = LowerCase.SharedName(table),
         };
-    }
-
-    /// <summary>The source's new indexes that another product gets without a copy.</summary>
-    public List<PartDefinition> IndexesOf(Migration migration)
-    {
-        var settings = database.Settings;
-        var other = migration.Product == TypeMapping.Postgres ? Product.MySql : Product.Postgres;
-        return settings is { FollowsMigrations: true, KeepsFields: true } && settings.Url.Product == other
-            && !settings.HasMode(migration.Table.FullName) ? AddedIndexes.Of(migration) : [];
     }
 
     /// <inheritdoc cref="RelationalFacts.TakesParts"/>

@@ -30,6 +30,11 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
     public CopyReason? CopyReasonAfter(Migration migration) =>
         CheapestStep.CopyReasonAfter(migration, FactsOf(database.Settings.Casts.Apply(migration)));
 
+    /// <inheritdoc cref="ITarget.LacksDetailsAfter"/>
+    public bool LacksDetailsAfter(Migration migration) =>
+        FactsOf(database.Settings.Casts.Apply(migration)) is { TakesDetailsLater: true } facts
+        && CheapestStep.LacksDetailsAfter(migration, facts);
+
     public CopyReason? ObstacleOf(Migration migration) => CheapestStep.ObstacleOf(migration, FactsOf(migration));
 
     public CopyReason? DefinitionObstacleOf(Migration migration) =>
@@ -74,23 +79,13 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
             && columns.TrueForAll(column => translation.Fits(column, present));
     }
 
-    /// <summary>The indexes that another product gets, as a copy would make them; null if only a copy can.</summary>
-    public async Task<List<PartDefinition>?> TranslateIndexesAsync(
-        Migration migration, TableName name, CancellationToken cancellation)
-    {
-        if (IndexesOf(migration) is not [_, ..] added)
-            return [];
-        if (await followed.FindAsync(name, cancellation) is not { IsUsers: false, IsPrepared: false }
-            || await _catalog.FindAsync(name, cancellation) is not { } present
-            || ProductPair.MayReplaceIndex(migration, present))
-            return null;
-        if (database.Settings.LowersNames)
-            added = added.ConvertAll(part => part with { Name = SqlNames.Lower(part.Name) });
-        var translation = new Translation(
-            database.Dialect, [migration], (_, _) => name, await _catalog.TakenNamesAsync(cancellation));
-        var indexes = added.Select(it => translation.IndexOf(migration.Table, it)).OfType<PartDefinition>().ToList();
-        return indexes.Count == added.Count ? indexes : null;
-    }
+    /// <summary>Whether a constraint that a migration may drop would act on rows until the table has its details.
+    /// </summary>
+    public async Task<bool> KeepsActiveConstraintAsync(
+        Migration migration, TableName name, CancellationToken cancellation) =>
+        LacksDetailsAfter(migration) && ProductPair.MayDropConstraint(migration)
+        && CopyReasonAfter(migration) is null
+        && await _catalog.FindAsync(name, cancellation) is { } present && present.AllParts.Any(_pair.ActsOnRows);
 
     /// <summary>What the user has built on a table, if a migration may drop or move some of it.</summary>
     public async Task<UsersWork?> WorkAtRiskAsync(Migration migration, TableName name, CancellationToken cancellation)
@@ -180,9 +175,8 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
     /// <summary>Stores that the target has followed a migration.</summary>
     /// <param name="names">The target's table before and after it.</param>
     /// <param name="shown">The result of <see cref="ShownAsync"/> before it.</param>
-    /// <param name="indexes">The result of <see cref="TranslateIndexesAsync"/>.</param>
     public async Task RecordAsync(Migration migration, (TableName Old, TableName New) names, TableDefinition? shown,
-        IEnumerable<PartDefinition> indexes, CancellationToken cancellation)
+        CancellationToken cancellation)
     {
         if (_pair.HasParts(migration))
             Migrated?.Invoke(migration);
@@ -191,12 +185,12 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
             await followed.WriteAsync(names.Old, null, cancellation);
         else if (names.Old != names.New)
             await followed.NoteRenamedAsync(names.Old, cancellation);
-        if (migration.After is not { } source)
+        if (migration.After is null)
             return;
+        var source = WithKnownDefaults(migration, known);
         var (placed, now) = (Relocated(migration), await ShownAsync(names.New, cancellation));
         var (removed, added) = _pair.HasParts(migration) ? (PartsOf(placed.Before), PartsOf(placed.After))
             : (PartsOf(shown).Except(PartsOf(now)), PartsOf(now).Except(PartsOf(shown)));
-        added = added.Union(indexes.Select(index => index.BareName));
         var table = now is null ? source with { Partitions = placed.Table.Partitions } : source with
         {
             Options = now.Options == shown?.Options ? known?.Source.Options : now.Options,
@@ -211,8 +205,27 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
         }, cancellation);
     }
 
-    /// <inheritdoc cref="ProductPair.IndexesOf"/>
-    public List<PartDefinition> IndexesOf(Migration migration) => _pair.IndexesOf(migration);
+    /// <summary>
+    /// MySQL's migrations have no defaults. A copy needs the former ones, to tell a dropped default from the user's.
+    /// </summary>
+    private TableDefinition WithKnownDefaults(Migration migration, FollowedTable? known)
+    {
+        if (migration.Product == TypeMapping.Postgres || migration.Product == database.Dialect.Product)
+            return migration.Table;
+        var translated = TranslatedBy(migration);
+        return migration.Table with
+        {
+            Columns = [.. migration.Table.Columns.Select(column => column with { Default = DefaultOf(column) })],
+        };
+
+        string? DefaultOf(ColumnDefinition column)
+        {
+            var old = migration.Before?.Find(column.Id);
+            var isRetyped = old is not null && old.Type != column.Type;
+            return !isRetyped && translated.Find(it => it.Id == column.Id) is { } set ? set.Default
+                : known?.Source.Find(old?.Name ?? "")?.Default;
+        }
+    }
 
     private RelationalFacts FactsOf(Migration migration) => _pair.FactsOf(migration, TranslatedBy(migration), nameOf);
 

@@ -69,19 +69,23 @@ internal sealed class JdbcForecast(Database database, TargetContext context)
         if ((ObstacleOf(settings.Casts.Apply(migration)) ?? Streamed.CopyReasonAfter(migration)) is { } reason)
             return dependsOnValue ? Cost.Unknown("the table is copied unless the whole change can be translated")
                 : Cost.Copy(reason);
-        if (migration.Changes.HasAny(Alterations.WidenColumn) && migration.Product != database.Dialect.Product)
+        if (MayRefuseType(migration))
             return Cost.Unknown("the column's default and indexes in the target decide whether the table is copied");
         if (change.Cascades)
             return Cost.Unknown("CASCADE may drop foreign keys of other tables, which can cause a copy");
-        if (migration.Dropped.Any()
-            && Streamed.CopyReasonAfter(migration with { After = migration.Table with { Parts = [] } }) is not null)
-            return Cost.Unknown("the table is copied if an index or a constraint uses the dropped column");
+
+        // A script's definition keeps the parts of a dropped column.
+        var loosened = migration.Dropped.Any() ? migration with { After = migration.Table with { Parts = [] } }
+            : migration;
+        if (Streamed.LacksDetailsAfter(loosened) && ProductPair.MayDropConstraint(loosened))
+            return Cost.Unknown("the table is copied if the target has " + (settings.Url.Product == Product.MySql
+                ? "a unique index on it" : "a cascading foreign key on it"));
         if (!change.IsOfNewTable && MayReplaceIndex(migration))
             return Cost.Unknown("the table is copied if the statement may replace the index of a foreign key");
         return step switch
         {
             TargetStep.Fill => Cost.Fill,
-            TargetStep.Nothing when Streamed.IndexesOf(migration).Count > 0 => Cost.Alter,
+            TargetStep.Nothing when Streamed.LacksDetailsAfter(migration) => Cost.Alter,
             TargetStep.Nothing when migration.Product != database.Dialect.Product => Cost.Nothing,
             _ => Cost.Alter,
         };
@@ -92,11 +96,16 @@ internal sealed class JdbcForecast(Database database, TargetContext context)
         : Streamed.DefinitionObstacleOf(migration)
             ?? Streamed.ObstacleOf(database.Settings.LowersNames ? LowerCase.Of(migration) : migration);
 
+    /// <summary>MySQL declares a wider column again, and PostgreSQL's identity cannot become a numeric.</summary>
+    private bool MayRefuseType(Migration migration) => migration.Product != database.Dialect.Product
+        && migration.Kept.Any(it => it.Old.Type != it.New.Type && (database.Settings.Url.Product != Product.Postgres
+            || (it.New.Type.EndsWith(" unsigned", StringComparison.Ordinal)
+                && it.New.Type.StartsWith("bigint", StringComparison.Ordinal))));
+
     /// <summary>Assumes an index and a foreign key on each column that may have them.</summary>
     private bool MayReplaceIndex(Migration migration)
     {
-        var getsIndexes = database.Settings.Url.Product == Product.MySql || Streamed.IndexesOf(migration).Count > 0;
-        if (!getsIndexes || migration.Before is not { } table)
+        if (database.Settings.Url.Product != Product.MySql || migration.Before is not { } table)
             return false;
         var parts = table.Columns.Where(column => _foreignColumns?.Contains(column.Name) != false)
             .Select(column => new PartDefinition(column.Name, "INDEX", column.Name, Sql: "")

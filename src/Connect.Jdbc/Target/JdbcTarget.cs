@@ -82,6 +82,8 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
 
     public CopyReason? CopyReasonAfter(Migration migration) => target.CopyReasonAfter(migration);
 
+    public bool LacksDetailsAfter(Migration migration) => target.LacksDetailsAfter(migration);
+
     public Precedence PrecedenceOf(Migration migration) => target.PrecedenceOf(migration);
 
     public Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(

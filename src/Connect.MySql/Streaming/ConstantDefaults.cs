@@ -44,7 +44,7 @@ internal static partial class ConstantDefaults
             return OtherValueOf(declared, alter.Edit, context) is { } literal
                 && DefaultValues.Text(declared with { Default = literal, DefaultKind = DefaultKind.Text }) is { } value
                 && jsonOf(column.Name, value) is { } json
-                ? column with { IsFilled = true, IsRewritten = false, FillJson = json } : column;
+                ? column with { IsFilled = true, IsRewritten = false, OtherFill = literal, FillJson = json } : column;
         }
     }
 

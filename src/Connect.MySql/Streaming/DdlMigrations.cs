@@ -230,11 +230,16 @@ internal sealed partial class DdlMigrations(StreamTables tables, IChangeOutput o
 
         ColumnDefinition Kept(ColumnDefinition column, DeclaredColumn former, int at)
         {
-            if (former.NotNull || !column.NotNull)
-                return column;
-            var refusesNulls = statement is AlterTable && context.IsStrict && !Leniency().IsMatch(sql);
-            return refusesNulls && IsSameWhenRequired(former) && !now!.Key().Contains(at)
-                ? column : column with { IsRewritten = true };
+            var isStrict = statement is AlterTable && context.IsStrict && !Leniency().IsMatch(sql);
+            var isKey = now!.Key().Contains(at);
+
+            // A generated column may depend on the type, as on a label's position.
+            if (column.IsRewritten && isStrict && !now.Columns.Any(it => it.Generated)
+                && StrictConversions.KeepValues(former, now.Columns[at], isKey))
+                column = column with { IsRewritten = false, HoldsOldValues = true };
+            var keepsNulls = former.NotNull || !column.NotNull;
+            return keepsNulls || (isStrict && IsSameWhenRequired(former) && !isKey)
+                ? column : column with { IsRewritten = true, HoldsOldValues = false };
         }
 
         // A tool may have filled a column of its copy from any other, and a target may not know a zone by its name.

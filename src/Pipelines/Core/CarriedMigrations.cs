@@ -8,7 +8,8 @@ namespace Millrace.Pipelines.Core;
 /// </summary>
 internal static class CarriedMigrations
 {
-    private const Alterations Local = Alterations.OfColumns | Alterations.FillColumn | Alterations.DeriveColumn;
+    private const Alterations Local =
+        Alterations.OfColumns | Alterations.FillColumn | Alterations.DeriveColumn | Alterations.RefineColumn;
 
     /// <summary>Whether it keeps the table's name, key, partitions and shared types.</summary>
     public static bool IsLocal(Migration migration) =>

@@ -23,6 +23,9 @@ internal sealed record CopyPlan(TargetState Start)
     /// </summary>
     public Func<Migration, bool> MayCarry { get; init; } = _ => false;
 
+    /// <summary>Whether such a migration leaves <see cref="TableProgress.LacksDetails"/>.</summary>
+    public Func<Migration, bool> LacksDetailsAfter { get; init; } = _ => false;
+
     /// <summary>Whether such a migration may be the rename of a table.</summary>
     public bool CarriesRenames { get; init; }
 
@@ -148,11 +151,10 @@ internal sealed record CopyPlan(TargetState Start)
         CopyEntry copy => this with { AtView = AtView.Order(copy) },
         DeselectEntry left => this with { AtView = AtView.Deselect(left.Tables) },
         ChangeEntry { Migration: { } migration } when AtView.Follows(migration.Table.FullName)
-            && CarriedMigrations.IsLocal(migration) && MayCarry(migration) =>
-            this with { Carried = Carried.Add(migration) },
+            && CarriedMigrations.IsLocal(migration) && MayCarry(migration) => Carry(migration),
         ChangeEntry { Migration.IsDeparture: true } when CarriesRenames => this, // The rename comes next.
         ChangeEntry { Migration: { } migration, Table: { } names } when MayCarryRename(migration) =>
-            this with { AtView = AtView.Apply(migration, names), Carried = Carried.Add(migration) },
+            (this with { AtView = AtView.Apply(migration, names) }).Carry(migration),
         ChangeEntry { Migration: { } migration, Table: { } names } => this with
         {
             AtView = AtView.PassOver(migration, names),
@@ -293,9 +295,16 @@ internal sealed record CopyPlan(TargetState Start)
             KeepsUsersRows = false,
             HasConsent = false,
             Partitions = null,
+            LacksDetails = false,
             AddedColumns = null,
             ChangedColumns = null,
         });
+
+    private CopyPlan Carry(Migration migration) => this with
+    {
+        AtView = LacksDetailsAfter(migration) ? AtView.WithoutDetailsOf(migration.Table.FullName) : AtView,
+        Carried = Carried.Add(migration),
+    };
 
     /// <summary>No reader relies on such a table, and it needs only its rows.</summary>
     private bool MayPostpone(string name) => !Tied.Contains(name)

@@ -102,6 +102,9 @@ internal sealed record TableProgress(TablePhase Phase)
     /// <summary>While it is stale: the attached partitions whose rows are all that it lacks.</summary>
     public IReadOnlyList<string>? Partitions { get; init; }
 
+    /// <summary>Whether it has all rows, but a migration has left defaults, indexes or constraints for later.</summary>
+    public bool LacksDetails { get; init; }
+
     /// <summary>The new columns whose values its copy brings.</summary>
     public IReadOnlyList<string>? AddedColumns { get; init; }
 

@@ -76,6 +76,11 @@ internal sealed record TargetState
     [JsonIgnore]
     public bool NeedsCopy => CopiesAll is not null || Due.Any();
 
+    /// <summary>The followed tables that have <see cref="TableProgress.LacksDetails"/>.</summary>
+    [JsonIgnore]
+    public IEnumerable<string> LackingDetails =>
+        Tables.Where(it => it.Value is { Phase: TablePhase.Following, LacksDetails: true }).Select(it => it.Key);
+
     /// <summary>Whether a further transaction would show readers some tables later than others.</summary>
     [JsonIgnore]
     public bool MustStandStill => CopiesAll is not null || Tables.Values.Any(it => it.Phase == TablePhase.Stale);
@@ -163,6 +168,8 @@ internal sealed record TargetState
 
     public TargetState WithWatermarks(IEnumerable<string> tables, Func<string, Watermark?> watermarkOf) => tables
         .Aggregate(this, (state, name) => state.Change([name], it => it with { Watermark = watermarkOf(name) }));
+
+    public TargetState WithoutDetailsOf(string table) => Change([table], it => it with { LacksDetails = true });
 
     /// <summary>Orders the copy that a migration needs.</summary>
     public TargetState OrderAfter(Migration migration, string table, CopyReason reason) =>

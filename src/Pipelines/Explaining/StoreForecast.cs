@@ -38,12 +38,19 @@ internal sealed class StoreForecast(TargetContext context, Alterations abilities
             _ when migration.RenamesTable && context.Config.ToleratesErrors => Cost.Copy(CopyReasons.NotRenamed),
             _ when changesFields && !MigrationRules.HasPlainRecordsIn(context.Capture, migration) =>
                 Cost.Unknown("some stores copy the table if the capture changes its key or its fields' names"),
-            _ when migration.Changes.HasAny(Alterations.WidenColumn) || migration.Added.Any(IsList) =>
+            _ when MayRefuseType(migration) || migration.Added.Any(IsList) =>
                 Cost.Unknown("the column's type in the target decides whether the table is altered or copied"),
             TargetStep.Fill => Cost.Fill,
             _ => Cost.Alter,
         };
     }
+
+    /// <summary>A target that refines a type in place also widens each outside its key, within one kind of value.
+    /// </summary>
+    private bool MayRefuseType(Migration migration) =>
+        migration.Changes.HasAny(Alterations.WidenColumn | Alterations.RefineColumn)
+        && (!abilities.HasFlag(Alterations.RefineColumn) || CheapestStep.ColumnsWithOtherJson(migration).Any()
+            || migration.Kept.Any(it => it.Old.Type != it.New.Type && migration.Table.Key.Contains(it.New.Name)));
 
     private static bool IsList(ColumnDefinition column) =>
         column.Type.EndsWith(']') || column.Type.StartsWith("vector", StringComparison.Ordinal);

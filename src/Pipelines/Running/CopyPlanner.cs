@@ -45,6 +45,7 @@ internal sealed class CopyPlanner(TargetCursor cursor, RetainedRows retained, bo
             var plan = new CopyPlan(cursor.State)
             {
                 CarriesRenames = _parts.Target.Abilities.CarriesRenames,
+                LacksDetailsAfter = _parts.Target.LacksDetailsAfter,
                 MayCarry = it => mayCarry && !conflicts.Contains(it.Table.FullName) && !NeedsRows(it)
                     && (carriesDdl || _parts.Target.PrecedenceOf(it) != Precedence.None),
             };

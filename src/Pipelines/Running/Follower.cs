@@ -190,6 +190,8 @@ internal sealed class Follower(TargetCursor cursor)
                 if (migration is { After: not null, IsDeparture: false }
                     && _target.CopyReasonAfter(migration) is { } reason)
                     cursor.State = cursor.State.OrderAfter(migration, names.FullName, reason);
+                else if (_target.LacksDetailsAfter(migration))
+                    cursor.State = cursor.State.WithoutDetailsOf(names.FullName);
                 if (migration is { Before: null } or { RenamesTable: true, IsDeparture: false })
                     RepeatOrder(names.FullName, state);
                 break;

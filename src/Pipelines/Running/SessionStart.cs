@@ -155,7 +155,8 @@ internal sealed class SessionStart(RunParts parts, RunPolicy policy, RunProgress
 
         // A table that is not due was refused outside a copy, so the copy is tried only once.
         var isStreamedRow = refused.InnerException is SinkRecordException && !state.Due.Contains(table);
-        if (isStreamedRow && await _search.HasMigrationAsync(table, cursor.Position, cancellation))
+        if (isStreamedRow && (state.LackingDetails.Contains(table)
+            || await _search.HasMigrationAsync(table, cursor.Position, cancellation)))
             return state.OrderAtOnce(table, CopyReasons.RefusedRow);
         var remedy = refused.Remedy ?? PipelineTable.Resync(policy.Pipeline, table);
         if (!policy.SetsAside || state.Tables.GetValueOrDefault(table)?.Phase == TablePhase.SetAside)

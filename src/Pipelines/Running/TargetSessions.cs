@@ -45,7 +45,8 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
             if (_atomic.IsAwaited)
                 progress.Enter(RunPhase.Copying);
             while (await CopyUnlessPausedAsync(cursor, cancellation))
-                await FollowAsync(cursor, cancellation);
+                await (cursor.State.LackingDetails.Any()
+                    ? new DefinitionRound(cursor).RunAsync(cancellation) : FollowAsync(cursor, cancellation));
         }
         catch (MigrationDeferredException)
         {
@@ -97,7 +98,7 @@ internal sealed class TargetSessions(RunPolicy policy, RunProgress progress)
         {
             await new Follower(cursor)
             {
-                EndsIn = state => state.NeedsCopy,
+                EndsIn = state => state.NeedsCopy || state.LackingDetails.Any(),
                 ReadsEarly = cursor.Parts.Target.Abilities.RollsBack,
                 Idle = policy.IdleCheck is { } interval && cursor.Parts.Cutover is null
                     ? new IdlePace(interval, progress.Time) : null,

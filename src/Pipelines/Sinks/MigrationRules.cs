@@ -20,7 +20,8 @@ namespace Millrace.Pipelines.Sinks;
 internal sealed class MigrationRules(TargetContext context, TableOwners owners, TargetLimits? limits, RowCounter count)
 {
     private const string KeylessNote = "keyless";
-    private const Alterations OfDefinition = Alterations.OfColumns | Alterations.RetypeColumn;
+    private const Alterations OfDefinition = Alterations.OfColumns | Alterations.RetypeColumn
+        | Alterations.RefineColumn;
 
     /// <summary>Migrations often add a table's key in a later statement.</summary>
     private static readonly TimeSpan KeyTimeout = TimeSpan.FromSeconds(10);
@@ -217,6 +218,10 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
         ConnectorConfig capture, Migration migration, Alterations abilities, DeletionRule rule)
     {
         var mayChangeRows = migration.RenamesTable && !HasPlainRecordsIn(capture, migration);
+
+        // The text of a decimal shows its scale.
+        if (capture.All.GetValueOrDefault("decimal.handling.mode") == "string")
+            abilities &= ~Alterations.RefineColumn;
         return CheapestStep.For(migration.Changes, mayChangeRows ? Alterations.None : abilities, rule);
     }
 

@@ -32,7 +32,7 @@ internal static partial class CheapestStep
         // Its readers see no migration. They find a row by the text of its key, or else by that of all its values.
         var needingRows = migration.Table.Key.Count == 0 ? ~Alterations.AllowNull
             : Alterations.OfOldRows | Alterations.ChangeKey | Alterations.RearrangeKey | Alterations.RespellKey
-                | Alterations.RenameColumn | Alterations.RetypeColumn;
+                | Alterations.RenameColumn | Alterations.RetypeColumn | Alterations.RefineColumn;
         if (!migration.Changes.HasAny(needingRows))
             return new(TargetStep.Nothing);
         var mayFill = hasPlainRows && migration.Table.Key.Count > 0;
@@ -69,8 +69,10 @@ internal static partial class CheapestStep
         // A definition without parts lacks keys and collations, so only the statement shows such a change.
         var isWhole = table.Parts is not null
             || (migration.Statement is { } sql ? !KeysOrCollations().IsMatch(sql) : isOnlyRenamed);
+        var maySortOtherwise = migration.Kept.Any(it => it.New.HoldsOldValues);
         var chosen = For(migration.Changes, FollowedAlterations.OfSql);
-        return padsValues || !isWhole ? ChosenStep.Copy(chosen.Reason ?? CopyReasons.NotInPlace) : chosen;
+        return padsValues || maySortOtherwise || !isWhole
+            ? ChosenStep.Copy(chosen.Reason ?? CopyReasons.NotInPlace) : chosen;
     }
 
     /// <summary>Whether a migration may not fit a pipeline's filters and names, so that it is left to a copy.</summary>

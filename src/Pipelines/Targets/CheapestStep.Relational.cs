@@ -29,8 +29,8 @@ internal sealed record RelationalFacts(DefinitionOrigin Origin)
     /// <summary>Whether another product can make all of the migration's changes of columns exactly.</summary>
     public bool TranslatesColumns { get; init; }
 
-    /// <summary>The same for its changes of indexes and constraints.</summary>
-    public bool TranslatesParts { get; init; }
+    /// <summary>Whether another product can take rows before it has the defaults, indexes and constraints.</summary>
+    public bool TakesDetailsLater { get; init; }
 
     public bool AddsCascade { get; init; }
 
@@ -64,19 +64,24 @@ internal static partial class CheapestStep
     {
         if (migration is not { IsDeparture: false, After: not null })
             return null;
-        var lacksParts = ChangesParts(migration) && !target.TranslatesParts;
+        var leavesType = ChangesTypes(migration) && !target.TranslatesColumns;
         return target.Origin switch
         {
             DefinitionOrigin.Events => Beyond(FollowedAlterations.OfEventTables),
             DefinitionOrigin.SameProduct =>
                 Beyond(FollowedAlterations.OfSameProduct) ?? (target.LacksDetails ? CopyReasons.Incomplete : null),
-            _ when target.TranslatesColumns => lacksParts ? CopyReasons.Translated : null,
-            _ => Beyond(FollowedAlterations.OfOtherProduct)
-                ?? (target.LacksDetails || ChangesDetails(migration) || lacksParts ? CopyReasons.Translated : null),
+            _ => (target.TranslatesColumns ? null : Beyond(FollowedAlterations.OfOtherProduct))
+                ?? (leavesType || (LacksDetailsAfter(migration, target) && !target.TakesDetailsLater)
+                    ? CopyReasons.Translated : null),
         };
 
         CopyReason? Beyond(Alterations abilities) => For(migration.Changes, abilities).Reason;
     }
+
+    /// <summary>Whether another product's statements leave out a default, NOT NULL, an index or a constraint.</summary>
+    public static bool LacksDetailsAfter(Migration migration, RelationalFacts target) =>
+        migration is { IsDeparture: false, After: not null } && target.Origin == DefinitionOrigin.OtherProduct
+        && (target.LacksDetails || ChangesParts(migration) || (!target.TranslatesColumns && ChangesDetails(migration)));
 
     /// <summary>Why a target needs the source's whole definitions, which only a copy has; null if it does not.
     /// </summary>
@@ -146,7 +151,7 @@ internal static partial class CheapestStep
             return CopyReasons.Translated.Because($"two columns get the name {shared}");
         if (migration.Kept.FirstOrDefault(it => it.Old.Cast != it.New.Cast).New is { } column)
             return CopyReasons.ConcernsCasts.Because($"column {column.Name} gains or loses a cast rule");
-        var setsTypes = migration.Before is null || migration.Kept.Any(it => it.Old.Type != it.New.Type);
+        var setsTypes = migration.Before is null || ChangesTypes(migration);
         return (target.SharesClauses || setsTypes) && OmissionOf(migration, target) is not null
             ? CopyReasons.Translated : null;
     }
@@ -155,6 +160,8 @@ internal static partial class CheapestStep
     private static bool ChangesDetails(Migration migration) =>
         migration.Added.Any(column => column.NotNull || column.Default is not null)
         || migration.Kept.Any(it => !it.Old.IsDeclaredLike(it.New));
+
+    private static bool ChangesTypes(Migration migration) => migration.Kept.Any(it => it.Old.Type != it.New.Type);
 
     private static bool ChangesParts(Migration migration) =>
         !PartIdsOf(migration.Before).SequenceEqual(PartIdsOf(migration.After));

@@ -68,6 +68,12 @@ internal interface ITarget : IAsyncDisposable
     /// <summary>Why the table needs a copy once the target has taken a migration; null if it needs none.</summary>
     CopyReason? CopyReasonAfter(Migration migration);
 
+    /// <summary>
+    /// For a migration that needs no copy: whether it leaves a part of the definition out. The table then gets a copy
+    /// that reads no row, at a position where the source's definition is also the journal's.
+    /// </summary>
+    bool LacksDetailsAfter(Migration migration) => false;
+
     /// <summary>How far ahead it can apply a migration that the transaction of a switch may not hold.</summary>
     Precedence PrecedenceOf(Migration migration) => Precedence.None;
 

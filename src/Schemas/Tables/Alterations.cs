@@ -49,6 +49,9 @@ internal enum Alterations
     /// <summary>Only reading the rows shows what has become of them.</summary>
     RewriteRows = 1 << 18,
 
+    /// <summary>A type with more digits after the point. The values stay, but events spell them otherwise.</summary>
+    RefineColumn = 1 << 19,
+
     /// <summary>Those after which the stored rows are right as they are.</summary>
     Extensions = AddColumn | WidenColumn | AllowNull,
 
@@ -59,5 +62,6 @@ internal enum Alterations
     OfOldRows = FillColumn | DeriveColumn | RenameLabel | DropPartition | ReplacePartition | RewriteRows,
 
     /// <summary>Those after which an earlier event may not fit the table.</summary>
-    OfEvents = DropTable | DropColumn | DropGeneratedColumn | RenameColumn | WidenColumn | RetypeColumn | ChangeKey,
+    OfEvents = DropTable | DropColumn | DropGeneratedColumn | RenameColumn | WidenColumn | RetypeColumn | ChangeKey
+        | RefineColumn,
 }

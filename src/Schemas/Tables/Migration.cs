@@ -99,7 +99,8 @@ internal sealed partial record Migration(string Product, TableDefinition? Before
     [JsonIgnore]
     public bool ReplacesKeys => Before is not null && After is not null
         && (Added.Any(column => After.Key.Contains(column.Name))
-            || Kept.Any(it => After.Key.Contains(it.New.Name) && !ColumnTypes.KeepsValues(it.Old.Type, it.New.Type)));
+            || Kept.Any(it => After.Key.Contains(it.New.Name) && !it.New.HoldsOldValues
+                && !ColumnTypes.KeepsValues(it.Old.Type, it.New.Type)));
 
     /// <summary>Whether even a database of the source's product needs the rows again.</summary>
     [JsonIgnore]

@@ -64,7 +64,10 @@ internal static partial class MigrationDifference
 
     private static Alterations OfColumn(ColumnDefinition old, ColumnDefinition now)
     {
-        var ofType = ColumnTypes.KeepsValues(old.Type, now.Type) ? Alterations.WidenColumn : Alterations.RetypeColumn;
+        var ofType = ColumnTypes.KeepsValues(old.Type, now.Type) ? Alterations.WidenColumn
+            : !now.HoldsOldValues ? Alterations.RetypeColumn
+            : ColumnTypes.FitsInto(old.Type, now.Type, isKey: false) ? Alterations.RefineColumn
+            : Alterations.WidenColumn;
         return If(old.Type != now.Type, ofType)
             | If(old.Name != now.Name, Alterations.RenameColumn)
             | If(old.NotNull && !now.NotNull, Alterations.AllowNull);

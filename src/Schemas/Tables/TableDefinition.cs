@@ -133,11 +133,17 @@ internal sealed record ColumnDefinition(int Id, string Name, string Type)
     /// <summary>The same value as the JSON of an event's field; null unless an event holds it exactly.</summary>
     public string? FillJson { get; init; }
 
+    /// <summary>MySQL: in place of <see cref="Fill"/>, if the value is not the column's literal default.</summary>
+    public string? OtherFill { get; init; }
+
     /// <summary>Whether the migration gives old rows another value than NULL in this added column.</summary>
     public bool IsFilled { get; init; }
 
     /// <summary>Whether the migration gives old rows values that only reading them can show.</summary>
     public bool IsRewritten { get; init; }
+
+    /// <summary>Whether the source's statement has shown that each old value is equal in the new type.</summary>
+    public bool HoldsOldValues { get; init; }
 
     /// <summary>Whether an identity, a sequence or AUTO_INCREMENT fills it.</summary>
     public bool IsCounted { get; init; }

@@ -15,34 +15,15 @@ internal static partial class MySqlColumnEdits
     private const string Column = $@"(COLUMN\s+)?{Name}\s+(?!SERIAL\b)\w+(\s*\({Size}(,{Size})*\))?";
     private const string Detail = $@"UNSIGNED|(NOT\s+)?NULL|COMMENT\s+{Text}|FIRST|AFTER\s+{Name}";
     private const string Added = $@"(?<added>ADD)\s+{Column}(\s+({Detail}|DEFAULT\s+(b?{Text}|[-.\w]+)))*";
-    private const string Modified = $@"(?<modified>MODIFY)\s+{Column}(\s+({Detail}|DEFAULT\s+NULL))*";
     private const string Comments = @"\A(\s|-- [^\n]*\n|/\*\s[^*]*\*/)*";
     private const string Start = $@"{Comments}ALTER\s+TABLE\s+{Name}\s+";
-    private const string Indexed = $@"\s*(?<column>{Name})\s*";
-
-    /// <summary>Whether each clause adds one of the migration's columns, or retypes one without a default.</summary>
-    public static bool OnlyAddsAndRetypes(Migration migration) =>
-        Edits().Match(migration.Statement ?? "") is { Success: true, Groups: var clauses }
-        && clauses["added"].Captures.Count == migration.Added.Count()
-        && clauses["modified"].Captures.Count == migration.Kept.Count(it => it.Old.Type != it.New.Type);
+    private const string Indexed = $@"\s*{Name}\s*";
 
     /// <summary>Whether it only adds a plain index, or columns whose defaults are the old rows' values.</summary>
-    public static bool OnlyExtends(Migration migration) => AddedIndexOf(migration) is not null
-        || (OnlyAddsAndRetypes(migration) && migration.Kept.All(it => it.Old.Type == it.New.Type)
+    public static bool OnlyExtends(Migration migration) => AddedIndex().IsMatch(migration.Statement ?? "")
+        || (Additions().Match(migration.Statement ?? "") is { Success: true, Groups: var clauses }
+            && clauses["added"].Captures.Count == migration.Added.Count()
             && migration.Added.All(it => it.IsFilled ? it.Fill is not null : !it.NotNull));
-
-    /// <summary>The named index of whole columns that the statement adds; null if it does anything else.</summary>
-    public static PartDefinition? AddedIndexOf(Migration migration)
-    {
-        if (AddedIndex().Match(migration.Statement ?? "") is not { Success: true, Groups: var groups })
-            return null;
-        var (name, listed) = (groups["index"].Value.Trim('`'), groups["column"].Captures);
-        var ids = listed.SelectMany(given => migration.Table.Columns
-            .Where(it => it.Name.Equals(given.Value.Trim('`'), StringComparison.OrdinalIgnoreCase)))
-            .Select(column => column.Id).ToList();
-        return ids.Count != listed.Count ? null
-            : new(name, "INDEX", $"`{name}`", "") { Role = PartRole.Index, Columns = ids, IsPlain = true };
-    }
 
     /// <summary>The column whose default the statement drops; null if it does anything else.</summary>
     public static ColumnDefinition? DroppedDefaultOf(Migration migration)
@@ -51,11 +32,11 @@ internal static partial class MySqlColumnEdits
         return migration.Table.Columns.FirstOrDefault(it => it.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
     }
 
-    [GeneratedRegex($@"{Start}(?>({Added}|{Modified})\s*(,\s*|;?\s*\z))+\z", Options)]
-    private static partial Regex Edits();
+    [GeneratedRegex($@"{Start}(?>{Added}\s*(,\s*|;?\s*\z))+\z", Options)]
+    private static partial Regex Additions();
 
-    [GeneratedRegex($@"({Comments}CREATE\s+INDEX\s+(?<index>{Name})\s+ON\s+{Name}"
-        + $@"|{Start}ADD\s+(INDEX|KEY)\s+(?<index>{Name}))\s*\({Indexed}(,{Indexed})*\)[\s;]*\z", Options)]
+    [GeneratedRegex($@"({Comments}CREATE\s+INDEX\s+{Name}\s+ON\s+{Name}"
+        + $@"|{Start}ADD\s+(INDEX|KEY)\s+{Name})\s*\({Indexed}(,{Indexed})*\)[\s;]*\z", Options)]
     private static partial Regex AddedIndex();
 
     [GeneratedRegex($@"{Start}ALTER\s+(COLUMN\s+)?(?<column>{Name})\s+DROP\s+DEFAULT[\s;]*\z", Options)]

@@ -102,7 +102,7 @@ internal sealed class MySqlPlan(Migration migration, TableName name, Table? exis
             waiting.Remove(now.Id);
             place = $" AFTER {Dialect.Quote(now.Name)}";
         }
-        foreach (var part in PartsOnlyOf(after, before).Concat(Indexes))
+        foreach (var part in PartsOnlyOf(after, before))
             yield return $"ADD {part.Sql}";
         if (IsWhole && before.Options != after.Options)
             yield return $"{after.Options}";

@@ -25,11 +25,7 @@ internal sealed class MySqlMigrator(
 
     protected override async Task AlterAsync(Run run, Table? existing, CancellationToken cancellation)
     {
-        var plan = new MySqlPlan(run.Migration, run.Name, existing, Database.Dialect)
-        {
-            Translated = run.Translated,
-            Indexes = run.Indexes,
-        };
+        var plan = new MySqlPlan(run.Migration, run.Name, existing, Database.Dialect) { Translated = run.Translated };
         if (await StepsAsync(run, plan, existing, cancellation) is not [_, ..] steps)
             return;
         var wasOpen = await Database.AbortAsync(cancellation);

@@ -76,7 +76,7 @@ internal sealed class PostgresPlan(Migration migration, TableName name, Table? e
         .. Migration.Kept.Where(it => Has(it.Old.Name) || Has(it.New.Name)).SelectMany(it => Changed(it.Old, it.New)),
         .. Migration.Added.Where(IsCopied).Where(IsMissing).SelectMany(Added),
         .. Migration.ChangesKey ? AddedKey() : RenamedKey(),
-        .. PromotedKey(), .. AddedParts(Migration.Before), .. Indexes.Select(index => new MigrationStep(index.Sql)),
+        .. PromotedKey(), .. AddedParts(Migration.Before),
     ];
 
     private static bool CreatesSchema(MigrationStep step) =>

@@ -55,7 +55,6 @@ internal sealed class PostgresMigrator(
         var plan = new PostgresPlan(placed, run.Name, existing, Database.Dialect)
         {
             Translated = run.Translated,
-            Indexes = run.Indexes,
             RetainedColumns = run.RetainedColumns,
         };
         var steps = await StepsAsync(run, plan, existing, cancellation);

@@ -24,7 +24,8 @@ internal sealed class MigrationPublisher(ConnectorConfig config, IChangeOutput o
         // Consumers and plain sinks of release 0.5.0 rely on these rows.
         var fillsPartitions = migration.Table.Partitions is [_, ..] && migration.Added.Any(column => column.IsFilled);
         return migration.After is not null && (migration.RewritesRows || migration.RenamesTable || fillsPartitions
-            || migration.ReplacesColumn || (isAlways && (migration.FillsRows || migration.OutdatesEvents)));
+            || migration.ReplacesColumn || migration.Changes.HasFlag(Alterations.RefineColumn)
+            || (isAlways && (migration.FillsRows || migration.OutdatesEvents)));
     }
 
     /// <exception cref="ConnectorException">The migration would publish a hidden column.</exception>

@@ -13,7 +13,7 @@ namespace Millrace.Pipelines.Rules.Modes;
 internal sealed record MissedValues(ChangeId Change, Value[] Constants)
 {
     private const Alterations Unknown = Alterations.DeriveColumn | Alterations.RenameLabel | Alterations.RewriteRows
-        | Alterations.ReplacePartition | Alterations.RetypeColumn | Alterations.RenameColumn;
+        | Alterations.ReplacePartition | Alterations.RetypeColumn | Alterations.RefineColumn | Alterations.RenameColumn;
 
     /// <summary>Whether the constants are all that has changed.</summary>
     public bool AreKnown { get; init; }

@@ -136,6 +136,8 @@ internal sealed class RuleStage : ITarget
             ?? (passesFilter ? CopyReasons.ConcernsFilter : null);
     }
 
+    public bool LacksDetailsAfter(Migration migration) => _target.LacksDetailsAfter(_plan.Shown(migration));
+
     public Precedence PrecedenceOf(Migration migration) =>
         RemembersTables || _plan.HidesIn(migration) || _plan.Tables.Concerns(migration) ? Precedence.None
         : _target.PrecedenceOf(migration);

@@ -1,5 +1,5 @@
 using Millrace.Client.Consuming;
-using Millrace.Connect.Jdbc.Migrating;
+using Millrace.Connect.Jdbc.MySql.Ddl;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
@@ -34,18 +34,12 @@ public sealed class EarlyMigrationTests
     }
 
     [Theory]
-    [InlineData("CREATE INDEX i ON t (n)", "2")]
-    [InlineData("ALTER TABLE `t` ADD KEY `i` (`N`, id);", "2 1")]
-    [InlineData("CREATE UNIQUE INDEX i ON t (n)", "")]
-    [InlineData("CREATE INDEX i ON t (n(5))", "")]
-    [InlineData("CREATE INDEX i ON t (n, excluded)", "")]
-    [InlineData("ALTER TABLE t ADD INDEX i (n), DROP INDEX j", "")]
-    public void OnlyAPlainIndexIsTranslated(string sql, string columns)
-    {
-        var indexes = AddedIndexes.Of(new Migration("MySQL", Table, Table) { Statement = sql });
-
-        Assert.Equal(columns, string.Join(' ', indexes.SelectMany(index => index.Columns ?? [])));
-    }
+    [InlineData("CREATE INDEX i ON t (n)", true)]
+    [InlineData("ALTER TABLE `t` ADD KEY `i` (`N`, id);", true)]
+    [InlineData("CREATE UNIQUE INDEX i ON t (n)", false)]
+    [InlineData("ALTER TABLE t ADD INDEX i (n), DROP INDEX j", false)]
+    public void OnlyAPlainIndexRefusesNoEarlierRow(string sql, bool expected) =>
+        Assert.Equal(expected, MySqlColumnEdits.OnlyExtends(new Migration("MySQL", Table, Table) { Statement = sql }));
 
     private static ChangeEntry ChangeOf(string step)
     {
