@@ -6,6 +6,9 @@ namespace Millrace.Schemas.Tables;
 /// <summary>Compares types as the catalogs of PostgreSQL and MySQL print them.</summary>
 internal static partial class ColumnTypes
 {
+    /// <summary>Holds each of MySQL's signed and unsigned integers.</summary>
+    private const string AnyInteger = "decimal(20,0)";
+
     private static readonly string[] Integers = ["tinyint", "smallint", "mediumint", "int", "integer", "bigint"];
     private static readonly string[] Texts = ["varchar", "character varying", "text", "mediumtext", "longtext"];
 
@@ -48,6 +51,28 @@ internal static partial class ColumnTypes
         return old.Name == now.Name && old.Suffix == now.Suffix && hasAllDigits && old.Name is "numeric" or "decimal";
     }
 
+    /// <summary>
+    /// A type that holds the values of a column's earlier type and of its later one, and that events spell like the
+    /// later one. Null if there is none.
+    /// </summary>
+    public static string? Holding(string before, string after, bool isKey)
+    {
+        if (FitsInto(before, after, isKey))
+            return after;
+        if (before.StartsWith("enum(", StringComparison.Ordinal) && after.StartsWith("enum(", StringComparison.Ordinal))
+            return $"enum({string.Join(',', Label().Matches(before + after).Select(it => it.Value).Distinct())})";
+        var signed = Parts(after) switch
+        {
+            ("tinyint", _, _, " unsigned") => "smallint",
+            ("smallint" or "mediumint", _, _, " unsigned") => "int",
+            ("int", _, _, " unsigned") => "bigint",
+            ("bigint", _, _, " unsigned") => AnyInteger,
+            _ => null,
+        };
+        return signed is not null && (KeepsValues(before, signed) || (signed == AnyInteger && IsInteger(before)))
+            ? signed : null;
+    }
+
     public static bool IsInteger(string type) => Integers.Contains(Parts(type).Name);
 
     public static bool IsText(string type) =>
@@ -73,6 +98,9 @@ internal static partial class ColumnTypes
 
     [GeneratedRegex(@"\A(?<name>[a-z]+( varying)?)(\((?<size>\d+)(,(?<scale>\d+))?\))?(?<suffix> unsigned)?\z")]
     private static partial Regex Declaration();
+
+    [GeneratedRegex(@"'([^'\\]|\\.|'')*'")]
+    private static partial Regex Label();
 
     [GeneratedRegex(@"\A(?<name>timestamp|datetime|time)(\((?<digits>[0-9])\))?(?<zone> with(out)? time zone)?\z")]
     private static partial Regex Time();

@@ -44,7 +44,7 @@ internal sealed record RetainedColumns(IReadOnlyList<RetainedColumn> Columns, IR
         var retyped =
             from column in later.Columns
             join old in Columns on column.Name equals old.Name
-            where !ColumnTypes.FitsInto(old.Type, column.Type, Key.Contains(column.Name))
+            where TypeHolding(old, column) is null
             select $"its column {column.Name} is {column.Type}, which may not hold the earlier values of {old.Type}";
         return string.Join("; ", retyped) is [_, ..] all ? all : null;
     }
@@ -56,7 +56,11 @@ internal sealed record RetainedColumns(IReadOnlyList<RetainedColumn> Columns, IR
 
     public RetainedColumns With(RetainedColumns later) => this with
     {
-        Columns = [.. Columns.Select(it => later.Find(it.Name) ?? it).UnionBy(later.Columns, it => it.Name)],
+        Columns =
+        [
+            .. Columns.Select(old => later.Find(old.Name) is not { } now ? old
+                : now with { Type = TypeHolding(old, now) ?? now.Type }).UnionBy(later.Columns, it => it.Name),
+        ],
     };
 
     /// <summary>Returns null if the migration cannot be followed in place.</summary>
@@ -74,6 +78,9 @@ internal sealed record RetainedColumns(IReadOnlyList<RetainedColumn> Columns, IR
             && !migration.Added.Any(added => added.Name == it.Name));
         return !appears && renamed.ConflictWith(later) is null ? renamed.With(later) : null;
     }
+
+    private string? TypeHolding(RetainedColumn old, RetainedColumn later) =>
+        ColumnTypes.Holding(old.Type, later.Type, Key.Contains(later.Name));
 
     private static string TypeOf(ColumnDefinition column, bool isKey) => (column.BaseType ?? column.Type) switch
     {
