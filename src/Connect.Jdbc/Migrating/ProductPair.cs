@@ -3,7 +3,6 @@ using Millrace.Connect.Jdbc.Ddl;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.MySql.Ddl;
 using Millrace.Connect.Jdbc.Sql;
-using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
@@ -30,11 +29,14 @@ internal sealed class ProductPair(Database database)
         || (migration.Before?.AllParts ?? []).ExceptBy(migration.Table.AllParts.Select(it => it.Id), it => it.Id).Any();
 
     /// <summary>
-    /// Whether a part of the target changes rows instead of refusing one. MySQL's cascades are repeated by the target's
-    /// foreign keys, and an upsert in MySQL replaces the row that has a unique value.
+    /// Whether a target's table has a constraint that changes rows instead of refusing one. MySQL's cascades are
+    /// repeated by the target's foreign keys, and an upsert in MySQL replaces the row that has a unique value.
     /// </summary>
-    public bool ActsOnRows(PartDefinition part) => database.Settings.Url.Product == Product.MySql
-        ? part.Role == PartRole.Unique : SchemaPlan.HasCascade(part.Parent?.Actions ?? "");
+    public async Task<bool> HasActiveConstraintAsync(TableName table, CancellationToken cancellation) =>
+        database.Settings.Url.Product == Product.MySql
+            ? await new TargetDefinitions(database).FindAsync(table, cancellation) is { } present
+                && present.AllParts.Any(part => part.Role == PartRole.Unique)
+            : (await database.CascadedTablesAsync(cancellation)).Contains(table.Name);
 
     /// <param name="nameOf">Gives the target's name for a schema and table of the source.</param>
     public RelationalFacts FactsOf(

@@ -84,8 +84,7 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
     public async Task<bool> KeepsActiveConstraintAsync(
         Migration migration, TableName name, CancellationToken cancellation) =>
         LacksDetailsAfter(migration) && ProductPair.MayDropConstraint(migration)
-        && CopyReasonAfter(migration) is null
-        && await _catalog.FindAsync(name, cancellation) is { } present && present.AllParts.Any(_pair.ActsOnRows);
+        && CopyReasonAfter(migration) is null && await _pair.HasActiveConstraintAsync(name, cancellation);
 
     /// <summary>What the user has built on a table, if a migration may drop or move some of it.</summary>
     public async Task<UsersWork?> WorkAtRiskAsync(Migration migration, TableName name, CancellationToken cancellation)

@@ -53,7 +53,7 @@ internal sealed class DefinitionRound(TargetCursor cursor)
     private async Task<bool> TryReachAsync(ISourceSnapshot view, JournalPosition before, CancellationToken cancellation)
     {
         if (await _search.FindAsync(view.Position, before, cancellation) is not { } at
-            || at.Offset < cursor.Position.Offset)
+            || !IsAhead(at))
             return false;
         cursor.RequireSameEra(at);
         if (await _parts.IsOutdated(cancellation))
@@ -95,6 +95,8 @@ internal sealed class DefinitionRound(TargetCursor cursor)
     /// </summary>
     private async Task FollowMigrationsAsync(JournalPosition end, CancellationToken cancellation)
     {
+        if (!IsAhead(end))
+            return;
         var (last, hasMigration) = (cursor.Position, false);
         await foreach (var entries in _search.ReadAsync(last, end, JournalContent.Definitions, cancellation))
         {
@@ -107,6 +109,9 @@ internal sealed class DefinitionRound(TargetCursor cursor)
         }
         await FollowAsync(last, cancellation);
     }
+
+    private bool IsAhead(JournalPosition position) =>
+        position.Journal == cursor.Position.Journal && position.Offset >= cursor.Position.Offset;
 
     private Task FollowAsync(JournalPosition end, CancellationToken cancellation) => cursor.State.NeedsCopy
         ? Task.CompletedTask
