@@ -133,6 +133,7 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
         {
             RefusesPartialRows = true,
             ComparesRows = true,
+            CountsEqualRows = true,
             RollsBack = true,
             WritesAhead = database.WritesAhead && !hasSeveralSessions,
             CopiesAtomically = copiesAtomically,

@@ -59,6 +59,7 @@ internal sealed class TableLoad(DescribedTable table, TableName name, CopyOrder 
         await new TableSwitch(database, table.Table.Names, name, order.Progress)
         {
             HasChildren = _hasChildren,
+            IsPartial = table.Table.IsPartial,
             Extra = Extra,
             AddedColumns = order.Of(FullName).AddedColumns,
         }.RunAsync(_stage, _replaced, cancellation);

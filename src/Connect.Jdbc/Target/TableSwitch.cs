@@ -18,6 +18,9 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
     /// <inheritdoc cref="Table.HasChildren"/>
     public bool HasChildren { get; init; }
 
+    /// <summary>Whether the stage has only some rows of a table without a key.</summary>
+    public bool IsPartial { get; init; }
+
     public required ExtraRows Extra { get; init; }
 
     /// <summary>The columns that do not identify a row without a key, because the table lacks their values.</summary>
@@ -39,7 +42,8 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
                 return await DeleteAsync(ranges, () => Task.FromResult(0L), cancellation);
             var sql = new SwitchSql(database.Dialect, staged);
             if (staged.Key.Count == 0)
-                return await ReplaceKeylessAsync(stage, staged, sql, cancellation);
+                return await (IsPartial ? AddKeylessAsync(stage, staged, sql, cancellation)
+                    : ReplaceKeylessAsync(stage, staged, sql, cancellation));
             if (database.AnalyzeStatement(sql.Staged, staged.Key) is { } analyze)
                 await RunAsync(analyze, cancellation);
             var extra = ranges.Select(range => $"{range} AND {sql.IsOnlyIn(sql.Table)}");
@@ -61,6 +65,16 @@ internal sealed class TableSwitch(Database database, JournalTable table, TableNa
         foreach (var rows in await Extra.ReleaseAsync(name, sets, countAdded, cancellation))
             await RunAsync($"DELETE FROM {rows}", cancellation);
         return Deleted;
+    }
+
+    /// <summary>Returns the number of staged rows, of which the table may have had some.</summary>
+    private async Task<long> AddKeylessAsync(
+        Stage stage, StagedTable staged, SwitchSql sql, CancellationToken cancellation)
+    {
+        var written = staged.Original.Columns.Where(stage.IsWritten).ToList();
+        var missing = new KeylessSql(database.Dialect, Product, staged, written).Missing;
+        await RunAsync(sql.InsertFrom(written, missing), cancellation);
+        return await CountAsync(sql.Staged, cancellation);
     }
 
     /// <summary>The stage of a table without a key has all rows, and gets those that are kept.</summary>

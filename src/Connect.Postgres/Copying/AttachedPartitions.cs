@@ -14,7 +14,7 @@ internal static class AttachedPartitions
         IReadOnlyList<string> partitions, CancellationToken cancellation)
     {
         var present = read.Table.Partitions.Select(partition => $"{partition.Oid}");
-        if (read.Schema.Keys.Count == 0 || !read.HasPages || partitions.Except(present).Any())
+        if (!read.HasPages || partitions.Except(present).Any())
             return null;
         var leaves = await view.QueryAsync("", LeavesSql(read.Table, partitions), cancellation);
         return leaves.Exists(leaf => leaf is not [_, _, "t"]) ? null : table with

@@ -64,9 +64,12 @@ internal sealed class PostgresView : IRawCopyView, IBlockView
         ExplainedAsync(_catalog.DescribeAsync(tables, cancellation));
 
     public async Task<ViewTable?> NarrowAsync(
-        ViewTable table, IReadOnlyList<string> partitions, CancellationToken cancellation) =>
-        await AttachedPartitions.NarrowAsync(
-            this, table, await ReadOfAsync(table, cancellation), partitions, cancellation);
+        ViewTable table, IReadOnlyList<string> partitions, CancellationToken cancellation)
+    {
+        var read = await ReadOfAsync(table, cancellation);
+        var mayLookAlike = read.Schema.Keys.Count == 0 && _context.Filter.Columns.Rules.Any(rule => rule.Hides);
+        return mayLookAlike ? null : await AttachedPartitions.NarrowAsync(this, table, read, partitions, cancellation);
+    }
 
     /// <summary>A range of a partitioned table has the same pages of each partition.</summary>
     public async Task<IReadOnlyList<string?>> SplitAsync(ViewTable table, int ranges, CancellationToken cancellation)

@@ -82,7 +82,8 @@ internal interface ISourceSnapshot : IAsyncDisposable
 
     /// <summary>
     /// Returns a table with only the rows of some attached partitions. Null if those rows are not all that a reader
-    /// needs: without a key they cannot be told from later changes, and a partition may have lost rows without events.
+    /// needs, because a partition may have lost rows without events. Without a key, also if rules hide columns, so that
+    /// rows of different partitions may look alike.
     /// </summary>
     /// <param name="partitions">See <see cref="CopyEntry.Partitions"/>.</param>
     Task<ViewTable?> NarrowAsync(ViewTable table, IReadOnlyList<string> partitions, CancellationToken cancellation) =>

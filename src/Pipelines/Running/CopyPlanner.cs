@@ -71,11 +71,19 @@ internal sealed class CopyPlanner(TargetCursor cursor, RetainedRows retained, bo
         {
             var name = table.Names.FullName;
             var part = plan.AtView.PartitionsOf(name) is { } partitions && !IsKnownToDiffer(name)
+                && await TellsRowsApartAsync(view, table, cancellation)
                 ? await view.NarrowAsync(table, partitions, cancellation) : null;
             tables.Add(part ?? table);
         }
         return plan.Narrowed(tables);
     }
+
+    /// <summary>The view also has the rows that the journal has inserted since the attachment. A cast or a pseudonym
+    /// can make rows of different partitions equal.</summary>
+    private async Task<bool> TellsRowsApartAsync(
+        ISourceSnapshot view, ViewTable table, CancellationToken cancellation) =>
+        (_parts.Target.Abilities.CountsEqualRows && cursor.State is { Pseudonyms: null, Casts: null or [] })
+        || await view.DescribeAsync([table], cancellation) is [{ Key.Count: > 0 } or { Row: null }];
 
     private bool IsKnownToDiffer(string table) => retained.IsRefused(table)
         || cursor.Progress.Summary.Findings.Any(it => (it.Table ?? table) == table && TableCheck.IsOfComparison(it));

@@ -19,6 +19,10 @@ internal sealed record TargetAbilities
     /// <summary>Whether its copies replace single rows, so that a migration's copy can leave the user's.</summary>
     public bool ComparesRows { get; init; }
 
+    /// <summary>Whether a copy can add just the rows that a table without a key lacks, by counting equal ones.
+    /// </summary>
+    public bool CountsEqualRows { get; init; }
+
     /// <summary>Whether each table that keeps its extra rows is among <see cref="ITableCopy.Overwritten"/>.</summary>
     public bool OverwritesKeptTables { get; init; }
 

@@ -55,7 +55,7 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
     {
         await output.FlushAsync(stop); // The comparison must see the changes before the view.
         foreach (var described in order.Tables.Where(table => table.Creation?.Table.IsUnlogged != true))
-            await (described.Table.IsPartial
+            await (described is { Table.IsPartial: true, Key.Count: > 0 }
                 ? WriteRowsAsync(described.Table, _ => true, stop) : CopyAsync(described, stop));
         await output.FlushAsync(stop);
     }, cancellation);

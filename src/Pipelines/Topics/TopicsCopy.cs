@@ -47,7 +47,7 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
     {
         await output.FlushAsync(stop); // The comparison must see the changes before the view.
         foreach (var described in order.Tables.Where(table => table.Creation?.Table.IsUnlogged != true))
-            await (described.Table.IsPartial
+            await (described is { Table.IsPartial: true, Key.Count: > 0 }
                 ? WriteRowsAsync(described.Table, _ => true, stop) : CopyAsync(described, stop));
         await ReleaseAsync(next: null, stop);
         await output.FlushAsync(stop);

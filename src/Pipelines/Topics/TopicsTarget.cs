@@ -66,7 +66,8 @@ internal sealed class TopicsTarget : ITarget
         _leftReaders = new LeftReaders(_context, _router);
     }
 
-    public TargetAbilities Abilities { get; } = new() { Content = JournalContent.Events, KeepsHistory = true };
+    public TargetAbilities Abilities { get; } =
+        new() { Content = JournalContent.Events, KeepsHistory = true, CountsEqualRows = true };
 
     public bool AwaitsCopy => _rows?.AwaitsCopy == true;
 
