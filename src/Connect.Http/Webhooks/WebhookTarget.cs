@@ -215,8 +215,8 @@ internal sealed class WebhookTarget(ISink sink, TargetContext context) : ITarget
         public bool RunsBesideWrites => false;
 
         /// <summary>An archive or a partial table keeps the rows that the copy does not have.</summary>
-        private IEnumerable<JournalTable> Replaced =>
-            order.WithoutPartial().Tables.Select(it => it.Table.Names).Where(it => !order.Archives.Contains(it.FullName));
+        private IEnumerable<JournalTable> Replaced => order.WithoutPartial().Tables
+            .Select(it => it.Table.Names).Where(it => !order.Archives.Contains(it.FullName));
 
         public async Task StageAsync(CancellationToken cancellation)
         {
