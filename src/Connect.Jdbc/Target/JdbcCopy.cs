@@ -1,6 +1,5 @@
 using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Config;
-using Millrace.Connect.Jdbc.Ddl;
 using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.Migrating;
 using Millrace.Connect.Jdbc.Sql;
@@ -9,7 +8,6 @@ using Millrace.Connect.Sinks;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Targets;
-using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Jdbc.Target;
 
@@ -43,8 +41,6 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
 
     /// <summary>A followed table would miss the cascades from one that awaits its rows.</summary>
     public bool IsDivisible => !Database.Settings.AppliesCascades;
-
-    public IEnumerable<string> Bounded => _loads.Where(load => load.Bounds is not null).Select(load => load.FullName);
 
     /// <summary>Small tables end soon by themselves.</summary>
     public bool StopsAtExpiry => _ordered.Count > 0
@@ -84,7 +80,9 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
                 && await Database.HasRowsAsync(name, cancellation))
                 throw await new SchemaEditor(Database, target.Context)
                     .RefusedArchiveAsync(fullName, name, cancellation);
-            if (LacksKey(table))
+            if (table.Table.IsPartial && !exists)
+                throw TableRefusedException.CopyFirst(fullName, CopyReasons.LostTable);
+            if (LacksKey(table) || table.Table.Parts is [])
                 continue;
             _loads.Add(new TableLoad(table, name, order, _loaders)
             {
@@ -92,14 +90,13 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
                 MayLoadInPlace = order.Incomplete.Contains(fullName) || (!exists && !order.Of(fullName).KeepsExtraRows),
                 IsShared = Database.Settings.SharesTables,
                 Extra = new ExtraRows(Database, target.Context, FirstRows.Keeping, table),
-                Bounds = exists ? await BoundsAsync(table, cancellation) : null,
             });
         }
         await Suspension.SuspendAsync(cancellation);
         var unfitted = await VersionsOfDividedAsync(cancellation);
         var mirrors = await new VersionTables(Database, target.Context).PrepareAsync(own, target.NameOf, cancellation);
         if (!Database.Settings.SharesTables)
-            await FitAsync(mirrors, cancellation);
+            await _schema.PrepareAsync(mirrors, cancellation);
         target.ReportMigrationsTo(_schema.NoteMigration);
         target.ForgetCatalog();
         await ChooseOrderedAsync(unfitted, cancellation);
@@ -150,41 +147,6 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
     private bool IsOrdered(TableLoad load) => _ordered.GetValueOrDefault(load.FullName)?.Watermark is not null;
 
     private TableName NameOf(DescribedTable table) => target.NameOf(table.Table.Names);
-
-    /// <summary>Returns null unless the order's bounds choose the same rows in both databases.</summary>
-    private async Task<string?> BoundsAsync(DescribedTable table, CancellationToken cancellation)
-    {
-        var name = table.Table.Names.FullName;
-        if (order.Of(name).Bounds is not { } bounds || !PartitionBounds.ArePortable(bounds, table.Key)
-            || !Database.TakesPartitionBounds || order.Filters.ContainsKey(name)
-            || order.Of(name).KeepsExtraRows
-            || await Database.DescribeAsync(NameOf(table), cancellation) is not { } copy)
-            return null;
-        var isAlike = PairedTable.Of(table, copy, Database, target.Context) is { } paired
-            && paired.Columns.Take(paired.Keys).All(key => key.Source == key.Target)
-            && paired.Columns.Take(paired.Keys).Select(key => key.Target.Name).SequenceEqual(table.Key);
-        return isAlike ? $"({bounds})" : null;
-    }
-
-    /// <summary>Fitting may empty a table, or replace a column or partition. The table then needs all rows.</summary>
-    private async Task FitAsync(CopyOrder own, CancellationToken cancellation)
-    {
-        var catalog = new TargetDefinitions(Database);
-        var bounded = new List<(TableLoad Load, TableName Name, TableDefinition? Before)>();
-        foreach (var load in _loads.Where(load => load.Bounds is not null))
-        {
-            var name = NameOf(load.Table);
-            name = name with { Schema = name.Schema ?? await catalog.DefaultSchemaAsync(cancellation) };
-            bounded.Add((load, name, await catalog.FindAsync(name, cancellation)));
-        }
-        await _schema.PrepareAsync(own, cancellation);
-        foreach (var (load, name, before) in bounded)
-        {
-            if (!PartitionBounds.KeepsRows(before, await catalog.FindAsync(name, cancellation))
-                || !await Database.HasRowsAsync(name, cancellation))
-                load.Bounds = null;
-        }
-    }
 
     /// <summary>MySQL's columns have no ids, so only this shows one that was dropped and is fitted again.</summary>
     private async Task<Dictionary<TableLoad, string>> VersionsOfDividedAsync(CancellationToken cancellation)
@@ -263,7 +225,8 @@ internal sealed class JdbcCopy(TargetSessions sessions, TargetWriter target, Tar
 
     private async Task FinishAllAsync(CancellationToken cancellation)
     {
-        _loads.ForEach(load => load.Extra.Report());
+        foreach (var load in _loads.Where(load => !load.Table.Table.IsPartial))
+            load.Extra.Report();
         _loads.ForEach(load => target.Folding.Missing.Forget(load.FullName));
         foreach (var load in _loads.Where(load => load.NeedsSwitch))
         {

@@ -82,6 +82,8 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
 
     public CopyReason? CopyReasonAfter(Migration migration) => target.CopyReasonAfter(migration);
 
+    public bool LacksDetailsAfter(Migration migration) => target.LacksDetailsAfter(migration);
+
     public Precedence PrecedenceOf(Migration migration) => target.PrecedenceOf(migration);
 
     public Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(
@@ -131,6 +133,7 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
         {
             RefusesPartialRows = true,
             ComparesRows = true,
+            CountsEqualRows = true,
             RollsBack = true,
             WritesAhead = database.WritesAhead && !hasSeveralSessions,
             CopiesAtomically = copiesAtomically,

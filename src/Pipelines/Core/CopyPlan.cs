@@ -23,6 +23,9 @@ internal sealed record CopyPlan(TargetState Start)
     /// </summary>
     public Func<Migration, bool> MayCarry { get; init; } = _ => false;
 
+    /// <summary>Whether such a migration leaves <see cref="TableProgress.LacksDetails"/>.</summary>
+    public Func<Migration, bool> LacksDetailsAfter { get; init; } = _ => false;
+
     /// <summary>Whether such a migration may be the rename of a table.</summary>
     public bool CarriesRenames { get; init; }
 
@@ -58,6 +61,9 @@ internal sealed record CopyPlan(TargetState Start)
 
     public IEnumerable<string> Names => Tables.Select(table => table.Names.FullName);
 
+    /// <summary>The tables of which only attached partitions are read.</summary>
+    public IEnumerable<string> Partial => Tables.Where(table => table.IsPartial).Select(table => table.Names.FullName);
+
     /// <summary>The followed parents of migrated tables. The journal must have their migrations up to the view too.
     /// </summary>
     public IEnumerable<string> Ancestors => Missed.SelectMany(it => it.Table.Ancestors ?? []).Where(AtView.Follows);
@@ -88,6 +94,7 @@ internal sealed record CopyPlan(TargetState Start)
     /// </summary>
     public IEnumerable<string> Reshaped => Missed
         .Where(it => Start.HasCopied && (it.Before is null || it.RenamesTable || MigratedRows.Change(it)))
+        .Where(it => it.Table.Partitions is not null || !MigratedRows.OnlyLoseRows(it))
         .Select(it => it.Table.FullName).Distinct()
         .Where(name => AtView.Tables.GetValueOrDefault(name)?.Phase == TablePhase.Stale);
 
@@ -100,6 +107,7 @@ internal sealed record CopyPlan(TargetState Start)
         .Aggregate(Start, (state, same) => state.Order(same, same.Key, keepsRows: true, isConsent: false))
         .Change(NamesWhere(table => !table.KeepsUsersRows), table => table with { KeepsUsersRows = false })
         .Change(Reshaped, table => table with { IsHalfMigrated = true })
+        .WithPartitions(Partial, AtView.PartitionsOf)
         .WithWatermarks(Postponable, name => AtView.Tables[name].Watermark);
 
     /// <summary>The state to store there once the target has accepted the copy.</summary>
@@ -143,11 +151,10 @@ internal sealed record CopyPlan(TargetState Start)
         CopyEntry copy => this with { AtView = AtView.Order(copy) },
         DeselectEntry left => this with { AtView = AtView.Deselect(left.Tables) },
         ChangeEntry { Migration: { } migration } when AtView.Follows(migration.Table.FullName)
-            && CarriedMigrations.IsLocal(migration) && MayCarry(migration) =>
-            this with { Carried = Carried.Add(migration) },
+            && CarriedMigrations.IsLocal(migration) && MayCarry(migration) => Carry(migration),
         ChangeEntry { Migration.IsDeparture: true } when CarriesRenames => this, // The rename comes next.
         ChangeEntry { Migration: { } migration, Table: { } names } when MayCarryRename(migration) =>
-            this with { AtView = AtView.Apply(migration, names), Carried = Carried.Add(migration) },
+            (this with { AtView = AtView.Apply(migration, names) }).Carry(migration),
         ChangeEntry { Migration: { } migration, Table: { } names } => this with
         {
             AtView = AtView.PassOver(migration, names),
@@ -180,6 +187,13 @@ internal sealed record CopyPlan(TargetState Start)
                 .Union(state.Missed.SelectMany(it => new[] { it.Table.FullName, (it.Before ?? it.Table).FullName })),
         };
     }
+
+    /// <summary>Takes the chosen tables as the view has narrowed them. Any other is copied whole, also later.</summary>
+    public CopyPlan Narrowed(IReadOnlyList<ViewTable> tables) => this with
+    {
+        Tables = tables,
+        AtView = AtView.WithPartitions(tables.Where(it => !it.IsPartial).Select(it => it.Names.FullName), _ => null),
+    };
 
     /// <summary>Postpones the largest tables that an earlier attempt has begun, but never all tables.</summary>
     public CopyPlan Within(long maxRows)
@@ -254,7 +268,6 @@ internal sealed record CopyPlan(TargetState Start)
                 Watermark = null,
                 Former = null,
                 DroppedPartition = null,
-                Bounds = null,
                 IsHalfMigrated = false,
             });
         }
@@ -281,9 +294,17 @@ internal sealed record CopyPlan(TargetState Start)
             IsRequested = false,
             KeepsUsersRows = false,
             HasConsent = false,
+            Partitions = null,
+            LacksDetails = false,
             AddedColumns = null,
             ChangedColumns = null,
         });
+
+    private CopyPlan Carry(Migration migration) => this with
+    {
+        AtView = LacksDetailsAfter(migration) ? AtView.WithoutDetailsOf(migration.Table.FullName) : AtView,
+        Carried = Carried.Add(migration),
+    };
 
     /// <summary>No reader relies on such a table, and it needs only its rows.</summary>
     private bool MayPostpone(string name) => !Tied.Contains(name)
