@@ -26,7 +26,7 @@ internal static class Gaps
         if (slot is null)
             return Lost("slot_dropped", $"replication slot {slotName} no longer exists: {missing}");
         if (slot.WalStatus == "lost")
-            return Lost("slot_invalidated", $"replication slot {slotName} is invalidated (wal_status lost): {missing}");
+            return Lost("slot_invalidated", $"replication slot {slotName} is invalidated ({CauseOf(slot)}): {missing}");
         if (slot.ConfirmedFlush > stored.End)
             return slot.RestartLsn >= stored.End
                 ? Lost("slot_recreated", $"replication slot {slotName} was dropped and created again at "
@@ -140,6 +140,13 @@ internal static class Gaps
 
         Gap Of(string gap, string missing) => new(gap, $"{was.Table} {missing}");
     }
+
+    private static string CauseOf(ReplicationSlot slot) => slot.InvalidationReason switch
+    {
+        null => "wal_status lost",
+        "idle_timeout" => "invalidation_reason idle_timeout, after idle_replication_slot_timeout without a stream",
+        var reason => $"invalidation_reason {reason}",
+    };
 
     private static Gap Lost(string name, string missing) => new(name, missing) { NeedsSlot = true };
 

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Millrace.Connect;
 using Millrace.Connect.Runtime;
+using Millrace.Shared;
 using Npgsql;
 
 namespace Millrace.Integration.Connect;
@@ -255,6 +256,43 @@ public sealed class GapTests(Servers servers)
         await using var failed = new ConnectorUnderTest(properties, servers.Bootstrap);
         await Assert.ThrowsAsync<ConnectorException>(() => failed.EndAsync());
         Assert.Equal("slot_invalidated", Assert.Single(failed.Status.Gaps).Key);
+    }
+
+    [Fact]
+    public async Task IdleTimeoutIsAHintAndTheCauseOfItsGap()
+    {
+        servers.Require();
+        await using var postgres = await PrivatePostgres.StartAsync("", PrivatePostgres.Newest());
+        await postgres.SqlAsync("postgres", "CREATE TABLE a (id int PRIMARY KEY)");
+        await SetTimeoutAsync("1h");
+        var properties = ConnectorUnderTest.Properties(postgres, "postgres", "idle");
+        properties["name"] = properties["topic.prefix"] = "idle";
+        await using (var first = new ConnectorUnderTest(properties, servers.Bootstrap))
+        {
+            await first.CaughtUpAsync(postgres, "postgres");
+            var hint = Assert.Single(first.Status.Findings, it => it.Name == "slot_idle_timeout");
+            Assert.Contains("is 1h", hint.Problem, StringComparison.Ordinal);
+        }
+
+        await SetTimeoutAsync("1s");
+        await Poll.Until(async () =>
+        {
+            await postgres.SqlAsync("postgres", "CHECKPOINT");
+            return await postgres.ScalarAsync<bool>(
+                "postgres", "SELECT invalidation_reason IS NOT NULL FROM pg_replication_slots");
+        }, () => "the slot stays valid");
+        await using var failed = new ConnectorUnderTest(properties, servers.Bootstrap);
+        var stop = await Assert.ThrowsAsync<ConnectorException>(() => failed.EndAsync());
+        Assert.Contains("idle_replication_slot_timeout", stop.Message, StringComparison.Ordinal);
+
+        async Task SetTimeoutAsync(string timeout)
+        {
+            await postgres.SqlAsync("postgres", $"ALTER SYSTEM SET idle_replication_slot_timeout = '{timeout}'");
+            await postgres.SqlAsync("postgres", "SELECT pg_reload_conf()");
+            await Poll.Until(async () =>
+                await postgres.ScalarAsync<string>("postgres", "SHOW idle_replication_slot_timeout") == timeout,
+                () => "the setting is not loaded");
+        }
     }
 
     /// <summary>The slot is replaced in two lives of the connector: the second still knows what is missing, and which

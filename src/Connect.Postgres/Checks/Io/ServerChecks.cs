@@ -25,7 +25,8 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
                (SELECT count(*) FROM pg_stat_replication)::int, current_setting('max_wal_senders')::int,
                current_setting('max_slot_wal_keep_size') = '-1',
                (SELECT string_agg(format('SELECT pg_drop_replication_slot(%L);', slot_name), ' or ')
-                FROM pg_replication_slots WHERE NOT active), ({PostgresProvider.RoleSql}), ({SynchronousStandbys.Sql})
+                FROM pg_replication_slots WHERE NOT active), ({PostgresProvider.RoleSql}), ({SynchronousStandbys.Sql}),
+               nullif(current_setting('idle_replication_slot_timeout', true), '0')
         FROM pg_roles r WHERE r.rolname = current_user
         """;
 
@@ -90,6 +91,11 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
                 (provider.Set("max_slot_wal_keep_size", "51200")
                     ?? "ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'; SELECT pg_reload_conf();")
                 + " (a slot that exceeds the limit is invalidated)");
+        if (!facts.IsDBNull(11) && config[PostgresProperties.SnapshotMode] != "initial_only")
+            yield return Hint("slot_idle_timeout", $"idle_replication_slot_timeout is {facts.GetString(11)}: a longer "
+                + "pause, outage or initial snapshot of a connector invalidates its slot, which is a gap",
+                provider.Set("idle_replication_slot_timeout", "0")
+                    ?? "ALTER SYSTEM SET idle_replication_slot_timeout = 0; SELECT pg_reload_conf();");
     }
 
     private async Task<List<Finding>> OfSlotAsync(ReplicationSlot slot, CancellationToken cancellation)

@@ -25,6 +25,9 @@ internal sealed record ReplicationSlot(
     /// <summary>Whether the slot is a standby's synchronized copy of the primary's slot.</summary>
     public bool IsSynced { get; init; }
 
+    /// <summary>Why the server has invalidated the slot; null if it has not, and before PostgreSQL 17.</summary>
+    public string? InvalidationReason { get; init; }
+
     public static async Task<ReplicationSlot?> ReadAsync(
         NpgsqlConnection connection, string name, CancellationToken cancellation)
     {
@@ -34,7 +37,7 @@ internal sealed record ReplicationSlot(
                        CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END,
                        restart_lsn)::bigint,
                    coalesce((to_jsonb(s) ->> 'failover')::bool, false),
-                   coalesce((to_jsonb(s) ->> 'synced')::bool, false)
+                   coalesce((to_jsonb(s) ->> 'synced')::bool, false), to_jsonb(s) ->> 'invalidation_reason'
             FROM pg_replication_slots s WHERE slot_name = $1
             """, connection);
         command.Parameters.Add(new NpgsqlParameter { Value = name });
@@ -52,6 +55,7 @@ internal sealed record ReplicationSlot(
             RetainedBytes = reader.IsDBNull(8) ? 0 : reader.GetInt64(8),
             IsFailover = reader.GetBoolean(9),
             IsSynced = reader.GetBoolean(10),
+            InvalidationReason = reader.IsDBNull(11) ? null : reader.GetString(11),
         };
     }
 
