@@ -152,7 +152,7 @@ internal abstract partial class Database(JdbcSettings settings) : IAsyncDisposab
     /// <summary>Opens a transaction for several batches.</summary>
     public async Task BeginAsync(CancellationToken cancellation)
     {
-        await GuardAsync(() => RunAsync(BeginStatement, cancellation));
+        await GuardAsync(() => RunBeginAsync(cancellation));
         IsInTransaction = true;
     }
 
@@ -339,6 +339,9 @@ internal abstract partial class Database(JdbcSettings settings) : IAsyncDisposab
             : throw new SinkUnavailableException(settings.IsPipeline
                 ? $"the pipeline's position in {Place} has changed: another session writes, or commits were lost"
                 : $"another task has taken over the partitions in {Place}"), steps);
+
+    protected virtual Task<List<string?[]>> RunBeginAsync(CancellationToken cancellation) =>
+        RunAsync(BeginStatement, cancellation);
 
     /// <summary>Makes a statement recognizable as the <see cref="Owner"/>'s while it runs.</summary>
     protected virtual string Labeled(string sql) => sql;
