@@ -26,6 +26,8 @@ internal sealed class SqlServerSource(
 
     public TimeSpan LogDelay { get; init; }
 
+    private bool UsesSnapshotIsolation => context.Config[SqlServerProperties.SnapshotIsolationMode] == "snapshot";
+
     public Task<string> IdentityAsync(CancellationToken cancellation) => Task.FromResult(
         $"{context.Config[SqlServerProperties.Hostname]}:{context.Config[SqlServerProperties.Port]}/"
         + $"{context.Config[SqlServerProperties.Instance]}/{context.Config.TextOf(SqlServerProperties.Databases)}");
@@ -83,7 +85,7 @@ internal sealed class SqlServerSource(
     {
         var instances = await _catalogs.Find(it => it.Name == query.Table.Database)!.InstancesAsync(cancellation);
         var instance = instances.LastOrDefault(it => it.Table.FullName == query.Table.FullName);
-        return await TableReader.OpenAsync(session, instance, _schemas, query, cancellation);
+        return await OpenReaderAsync(session, instance, query, mustReadVersions: false, cancellation);
     }
 
     public Task ExecuteAsync(string statement, CancellationToken cancellation) =>
@@ -94,20 +96,22 @@ internal sealed class SqlServerSource(
 
     public ValueTask DisposeAsync() => session.DisposeAsync();
 
-    private async Task<Session> NewReaderAsync(CancellationToken cancellation)
+    private Task<Session> ConnectAsync(CancellationToken cancellation) => connect(cancellation);
+
+    /// <summary>A long read that has no ranges takes row versions, if the database keeps them.</summary>
+    private async Task<ITableReader> OpenReaderAsync(Session reader, CaptureInstance? instance, TableQuery query,
+        bool mustReadVersions, CancellationToken cancellation)
     {
-        var reader = await connect(cancellation);
-        try
-        {
-            if (context.Config[SqlServerProperties.SnapshotIsolationMode] == "snapshot")
-                await reader.QueryAsync(_catalogs[0].Name, "SET TRANSACTION ISOLATION LEVEL SNAPSHOT", cancellation);
-            return reader;
-        }
-        catch
-        {
-            await reader.DisposeAsync();
-            throw;
-        }
+        if (instance is null)
+            throw new UnreadableTableException(
+                "UNKNOWN_SCHEMA", $"{query.Table.FullName} has no capture instance", "enable CDC for it");
+        var catalog = new DatabaseCatalog(reader, query.Table.Database!);
+        if (instance.Masked.Count > 0
+            && new ReadChecks(context, await catalog.StateAsync(cancellation)).OfMasks(instance) is { } masks)
+            throw new UnreadableTableException("SQL_EXCEPTION", masks.Problem, masks.Cure);
+        var staysOpen = query.Limit is null && !TableReader.CanReadInRanges(instance, query);
+        var readsVersions = mustReadVersions || (staysOpen && (await catalog.StateAsync(cancellation)).AllowsSnapshots);
+        return await TableReader.OpenAsync(reader, instance, _schemas.Of(instance), query, readsVersions, cancellation);
     }
 
     private sealed class View(
@@ -133,8 +137,8 @@ internal sealed class SqlServerSource(
             ];
 
         public async Task<ITableReader> ReadAsync(int reader, TableQuery query, CancellationToken cancellation) =>
-            await TableReader.OpenAsync(await SessionAsync(reader, cancellation),
-                _newest.GetValueOrDefault(query.Table.FullName), source._schemas, query, cancellation);
+            await source.OpenReaderAsync(await SessionAsync(reader, cancellation),
+                _newest.GetValueOrDefault(query.Table.FullName), query, source.UsesSnapshotIsolation, cancellation);
 
         public Task<(TableSchema Schema, Migration? Creation)> DefineAsync(
             SourceTable table, CancellationToken cancellation) =>
@@ -159,6 +163,6 @@ internal sealed class SqlServerSource(
             ?? throw new ConnectorException($"{table.FullName} has no capture instance", "enable CDC for it");
 
         private async Task<Session> SessionAsync(int reader, CancellationToken cancellation) =>
-            _sessions[reader] ??= await source.NewReaderAsync(cancellation);
+            _sessions[reader] ??= await source.ConnectAsync(cancellation);
     }
 }

@@ -17,8 +17,6 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
 
     public override bool MayListOtherCase => true;
 
-    protected override string BeginStatement => "BEGIN TRANSACTION";
-
     public override string TablesQuery(IEnumerable<string> schemas) =>
         "SELECT SCHEMA_NAME(schema_id), name, object_id, "
         + "CASE WHEN OBJECT_ID(QUOTENAME(name)) = object_id THEN 1 ELSE 0 END FROM sys.tables";
@@ -79,7 +77,8 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
         $"SET XACT_ABORT ON; ROLLBACK TRANSACTION {name}", "SET XACT_ABORT ON");
 
     protected override string VersionQuery(TableName name) => $"""
-        SELECT name, TYPE_NAME(CASE WHEN system_type_id = 240 THEN user_type_id ELSE system_type_id END),
+        SELECT name, TYPE_NAME(CASE WHEN user_type_id < 256 OR system_type_id = 240 THEN user_type_id
+            ELSE system_type_id END),
           max_length, precision, scale, is_computed, is_identity, collation_name
         FROM sys.columns WHERE object_id = OBJECT_ID({Dialect.Literal(Dialect.Quote(name))}) ORDER BY column_id
         """;
@@ -105,6 +104,9 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
 
     protected override Task<List<string?[]>> RunAsync(string sql, CancellationToken cancellation) =>
         SendAsync(new DriverRequest(Sql: sql), cancellation);
+
+    protected override Task<List<string?[]>> RunBeginAsync(CancellationToken cancellation) =>
+        SendAsync(new DriverRequest { BeginsTransaction = true }, cancellation);
 
     protected override async Task<bool> TransactAsync(
         IReadOnlyList<Step> steps, OffsetUpdate? offsets, CancellationToken cancellation)
@@ -150,10 +152,10 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
                 // A table or column that has gone, a replica, a full log.
                 207 or 208 or 3906 or 9002 => FailureKind.Transient,
 
-                // Conversions, overflows, lengths, constraints, geometries, XML, JSON, and the errors of triggers.
+                // Conversions, overflows, lengths, constraints, geometries, XML, JSON, vectors, and triggers' errors.
                 220 or 232 or 235 or (>= 241 and <= 248) or 295 or 511 or 515 or 547 or 550 or 1946 or 2601 or 2627
                     or 2628 or 3609 or 6522 or 8114 or 8115 or 8152 or 8169 or 8672 or (>= 9400 and <= 9465) or 13609
-                    or >= 50_000 => FailureKind.Poison,
+                    or 13670 or 42204 or >= 50_000 => FailureKind.Poison,
                 _ => FailureKind.Fatal,
             },
             $"{error.Message} ({response.Number})" + (response.Number == 544

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
@@ -14,7 +15,6 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
 {
     /// <summary>The number of the error that a fenced task's transaction raises.</summary>
     public const int Fenced = 59_001;
-
 
     public override string Product => "SQL Server";
 
@@ -87,7 +87,12 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
         ? $"CONVERT(nvarchar(max), CONVERT(varbinary(max), {Quote(column.Name)}), 2)"
         : $"CONVERT(nvarchar(max), {Quote(column.Name)}) COLLATE DATABASE_DEFAULT";
 
-    public override LogicalKind? OwnKindOf(string type) => type == "bit" ? LogicalKind.Boolean : null;
+    public override LogicalKind? OwnKindOf(string type) => type switch
+    {
+        "bit" => LogicalKind.Boolean,
+        "vector" => LogicalKind.Vector,
+        _ => null,
+    };
 
     public override string Print(string column, LogicalKind kind, string type) => kind switch
     {
@@ -96,9 +101,14 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
         LogicalKind.Timestamp => $"CONVERT(varchar(40), {column}, 121)",
         LogicalKind.Geometry => $"'SRID=' + CONVERT(varchar(12), {column}.STSrid) + ';' "
             + $"+ CONVERT(varchar(max), {column}.STAsBinary(), 2)",
+        LogicalKind.Vector => column, // A conversion to text would lose the ninth digit, which the driver keeps.
         _ when type is "money" or "smallmoney" => $"CONVERT(varchar(30), {column}, 2)",
         _ => $"CONVERT(nvarchar(max), {column})",
     };
+
+    public override Value ReadPrinted(LogicalKind kind, string text) => kind == LogicalKind.Vector
+        ? Value.OfItems([.. JsonElement.Parse(text).EnumerateArray().Select(item => Value.OfFloat(item.GetSingle()))])
+        : Value.Of(text);
 
     public override string JoinExactly(IEnumerable<string> expressions) =>
         $"{ConcatWithCommas(expressions)} COLLATE Latin1_General_BIN2";
@@ -108,14 +118,13 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
     public override string Page(int skipped, int count) => $"OFFSET {skipped} ROWS FETCH NEXT {count} ROWS ONLY";
 
     /// <summary>
-    /// Equality ignores trailing spaces. With the lengths and a binary collation, a key that only compares as equal is
-    /// refused and overwrites no row.
+    /// Equality ignores trailing spaces. With the lengths and the bytes, a key that only compares as equal is refused
+    /// and overwrites no row. A binary collation would conflict with the one that a given text has already.
     /// </summary>
     public override string SameKey(Column column, string stored, string given) => $"{stored} = {given}"
         + (column.Type is "varchar" or "nvarchar" ? $" AND LEN({stored} + N'.') = LEN({given} + N'.')" : "")
         + (column.Collation?.Contains("_BIN", StringComparison.Ordinal) != false ? ""
-            : $" AND CONVERT(nvarchar(max), {stored}) COLLATE Latin1_General_100_BIN2 "
-                + $"= CONVERT(nvarchar(max), {given})");
+            : $" AND {UnpaddedBytes(stored)} = {UnpaddedBytes(given)}");
 
     public override string DeleteJoined(string table, string other, string condition) =>
         $"DELETE {table} FROM {table} JOIN {other} ON {condition}";
@@ -127,10 +136,12 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
             ? $"SET IDENTITY_INSERT {table} ON; {sql}; SET IDENTITY_INSERT {table} OFF" : sql;
     }
 
-    public override string PrintedBytes(Column column, string printed) => $"DATALENGTH({printed})";
+    public override string? PrintedBytes(Column column, string printed) =>
+        column.Kind == LogicalKind.Vector ? null : $"DATALENGTH({printed})";
 
+    /// <summary>The server cannot compare vectors exactly, so a copy writes them again.</summary>
     protected override string SamePrinted(Column column, string one, string other) =>
-        $"{one} + N'.' = ({other} + N'.') COLLATE Latin1_General_100_BIN2";
+        column.Kind == LogicalKind.Vector ? "1 = 0" : $"{one} + N'.' = ({other} + N'.') COLLATE Latin1_General_100_BIN2";
 
     public override string DropNotNull(TableName table, Column column) =>
         $"ALTER TABLE {Quote(table)} ALTER COLUMN {Quote(column.Name)} {column.Declared} NULL";
@@ -194,15 +205,20 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
         "datetimeoffset" => new(LogicalKind.ZonedTimestamp) { Scale = size, Range = FourDigitYears },
         "json" => new(LogicalKind.Json),
         "xml" => new(LogicalKind.Xml),
+        "vector" => new(LogicalKind.Vector) { Element = new(LogicalKind.Float) { Bits = 32 } },
         "geometry" or "geography" => new(LogicalKind.Geometry),
         _ => new(LogicalKind.Other),
     };
+
+    private static string UnpaddedBytes(string text) =>
+        $"CONVERT(varbinary(max), RTRIM(CONVERT(nvarchar(max), {text})))";
 
     /// <summary>Text and bytes keep their full length, so that the assignment refuses what is too long.</summary>
     private static string Converted(Column column, string text) => column.Kind switch
     {
         LogicalKind.String => column.Collation is { } collation ? $"({text} COLLATE {collation})" : text,
         LogicalKind.Bytes => $"CONVERT(varbinary(max), {text}, 2)",
+        LogicalKind.Vector => text, // The assignment converts a JSON array to the column's dimensions.
         LogicalKind.Timestamp => $"CONVERT({column.Declared}, CONVERT(datetime2(7), {text}))",
         LogicalKind.Geometry => $"{column.Type}::STGeomFromWKB(CONVERT(varbinary(max), STUFF({text}, 1, 10, N''), 2), "
             + $"CONVERT(int, LEFT({text}, 10)))",

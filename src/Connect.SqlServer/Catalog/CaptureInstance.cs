@@ -20,6 +20,19 @@ internal sealed record CaptureInstance(
 
     /// <summary>Whether the table is partitioned and allows ALTER TABLE SWITCH, which CDC does not capture.</summary>
     public bool CanSwitchPartitions { get; init; }
+
+    /// <summary>The source table's object ID.</summary>
+    public string TableId { get; init; } = "";
+
+    /// <summary>Whether an index has the rows in the order of the key, so that a range of keys needs no sort.</summary>
+    public bool HasKeyOrder { get; init; }
+
+    /// <summary>Whether an enabled security policy filters the table's rows. The change table has all of them.
+    /// </summary>
+    public bool HasRowPolicy { get; init; }
+
+    /// <summary>The columns for which the user's queries of the table return a dynamic data mask.</summary>
+    public IReadOnlyList<string> Masked { get; init; } = [];
 }
 
 /// <summary>A column of a change table.</summary>
@@ -30,6 +43,9 @@ internal sealed record CapturedColumn(string Name, string Type, int Ordinal)
 {
     /// <summary>Its name in the source table now; null if it was dropped there.</summary>
     public string? SourceName { get; init; }
+
+    /// <summary>Its ID in the source table, which no rename changes and no later column gets.</summary>
+    public int Id { get; init; }
 
     /// <summary>The length in bytes; -1 for max.</summary>
     public int Bytes { get; init; }
@@ -44,6 +60,9 @@ internal sealed record CapturedColumn(string Name, string Type, int Ordinal)
     public string? Default { get; init; }
 
     public string? Collation { get; init; }
+
+    /// <summary>That of its collation.</summary>
+    public string? CodePage { get; init; }
 
     /// <summary>The length in characters or bytes; null for a type without one, and for max.</summary>
     public int? Length => Bytes < 0 ? null : Type switch

@@ -38,17 +38,30 @@ internal static class CaptureJob
         }
     }
 
-    public static Finding NeverRan(string database) => new(Name,
-        $"the capture job of {database} has not run yet", Remedy(database))
-    { Severity = Severity.Wait };
+    /// <summary>Reports a job that has not run yet, or has stopped.</summary>
+    /// <param name="log">Null before the job's first run.</param>
+    public static async Task<IReadOnlyList<Finding>> CheckAsync(
+        DatabaseCatalog catalog, LogRange? log, CancellationToken cancellation)
+    {
+        if (log?.AgeSeconds < MaxIdleSeconds)
+            return [];
+        var remedy = RemedyFor(catalog.Name, await catalog.StateAsync(cancellation));
+        return log is null
+            ? [new(Name, $"the capture job of {catalog.Name} has not run yet", remedy) { Severity = Severity.Wait }]
+            : [Finding.Wrong(Name, table: null, Stopped(catalog), remedy)];
+    }
 
-    public static IEnumerable<Finding> Stalled(string database, LogRange log) =>
-        log.AgeSeconds < MaxIdleSeconds ? [] : [Stopped(database)];
+    public static bool IsOf(Finding finding, DatabaseCatalog catalog) =>
+        finding.Name == Name && finding.Problem == Stopped(catalog);
 
-    public static Finding Stopped(string database) => Finding.Wrong(Name, table: null,
-        $"the capture job of {database} has stopped or is more than 15 minutes behind, so newer changes are not in the "
-        + "change tables", Remedy(database));
+    private static string Stopped(DatabaseCatalog catalog) => $"the capture job of {catalog.Name} has stopped or is "
+        + "more than 15 minutes behind, so newer changes are not in the change tables";
 
-    private static string Remedy(string database) =>
-        $"start SQL Server Agent, then: USE {Driver.TSql.Name(database)}; EXEC sys.sp_cdc_start_job;";
+    private static string RemedyFor(string database, DatabaseState state)
+    {
+        const string Errors = "remove the cause of any error in sys.dm_cdc_errors, such as an ALTER COLUMN";
+        var use = $"USE {Driver.TSql.Name(database)};";
+        return state.IsAzureSql ? $"{Errors}, then: {use} EXEC sys.sp_cdc_scan;"
+            : $"start SQL Server Agent, and {Errors}, then: {use} EXEC sys.sp_cdc_start_job;";
+    }
 }

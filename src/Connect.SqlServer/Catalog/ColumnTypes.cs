@@ -142,6 +142,8 @@ internal sealed class ColumnTypes(ValueModes modes)
         "datetimeoffset" => Iso("ZonedTimestamp", "1970-01-01T00:00:00Z", Zoned),
         "binary" or "varbinary" or "image" or "timestamp" or "geometry" or "geography" or "hierarchyid"
             or "assembly" => Binary(),
+        "vector" => new(Schema.ArrayOf(Schema.Float).Named("io.debezium.data.FloatVector"),
+            (text, output) => output.Raw(text), "[]", Null, HasDefaults: false),
         _ => new(Schema.String, ValueWriters.String, "\"\"",
             Json(output => output.String(modes.Placeholder))),
     };

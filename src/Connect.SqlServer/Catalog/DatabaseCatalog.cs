@@ -8,21 +8,36 @@ namespace Millrace.Connect.SqlServer.Catalog;
 internal sealed class DatabaseCatalog(Session session, string database)
 {
     /// <summary>On Azure SQL Database, DB_ID() can differ from the database_id of sys.databases.</summary>
-    private const string StateSql = "SELECT is_cdc_enabled, snapshot_isolation_state, USER_NAME(), "
-        + "HAS_PERMS_BY_NAME('cdc', 'SCHEMA', 'SELECT'), name FROM sys.databases WHERE name = DB_NAME()";
+    private const string StateSql = """
+        SELECT is_cdc_enabled, snapshot_isolation_state, USER_NAME(), HAS_PERMS_BY_NAME('cdc', 'SCHEMA', 'SELECT'),
+          name, is_read_committed_snapshot_on, SERVERPROPERTY('EngineEdition'),
+          COLLATIONPROPERTY(collation_name, 'CodePage'), HAS_PERMS_BY_NAME(NULL, 'DATABASE', 'VIEW DEFINITION')
+            | HAS_PERMS_BY_NAME(NULL, 'DATABASE', 'ALTER ANY SECURITY POLICY')
+        FROM sys.databases WHERE name = DB_NAME()
+        """;
+
+    private const string AzureSqlEdition = "5";
+
+    private const string TextLimitSql =
+        "SELECT value_in_use FROM sys.configurations WHERE name = 'max text repl size (B)'";
+
+    private const int DefaultTextLimit = 65_536;
 
     private const string TablesSql = """
         SELECT t.object_id, SCHEMA_NAME(t.schema_id), t.name, t.is_tracked_by_cdc,
           (SELECT SUM(p.rows) FROM sys.partitions AS p WHERE p.object_id = t.object_id AND p.index_id < 2),
           (SELECT SUM(a.used_pages) * 8192 FROM sys.partitions AS p
             JOIN sys.allocation_units AS a ON a.container_id = p.partition_id WHERE p.object_id = t.object_id),
-          HAS_PERMS_BY_NAME(QUOTENAME(SCHEMA_NAME(t.schema_id)) + '.' + QUOTENAME(t.name), 'OBJECT', 'SELECT')
+          HAS_PERMS_BY_NAME(QUOTENAME(SCHEMA_NAME(t.schema_id)) + '.' + QUOTENAME(t.name), 'OBJECT', 'SELECT'),
+          (SELECT COUNT(*) FROM sys.columns AS c WHERE c.object_id = t.object_id
+            AND (c.max_length = -1 OR TYPE_NAME(c.system_type_id) IN ('text', 'ntext', 'image')))
         FROM sys.tables AS t WHERE t.is_ms_shipped = 0 AND SCHEMA_NAME(t.schema_id) <> 'cdc'
         """;
 
     /// <summary>The primary key first, then the unique indexes over NOT NULL columns.</summary>
     private const string KeysSql = """
-        SELECT i.object_id, i.index_id, k.column_id, COL_NAME(k.object_id, k.column_id)
+        SELECT i.object_id, i.index_id, k.column_id, COL_NAME(k.object_id, k.column_id), k.is_descending_key,
+          k.partition_ordinal
         FROM sys.indexes AS i JOIN sys.index_columns AS k ON k.object_id = i.object_id AND k.index_id = i.index_id
         WHERE i.is_unique = 1 AND i.has_filter = 0 AND i.is_disabled = 0 AND k.key_ordinal > 0
           AND OBJECTPROPERTY(i.object_id, 'IsUserTable') = 1 AND NOT EXISTS (
@@ -33,23 +48,33 @@ internal sealed class DatabaseCatalog(Session session, string database)
         """;
 
     /// <summary>
-    /// The dates change with any DDL, so the same rows mean the same columns. sys.tables lacks the tables on which the
-    /// user has no permission.
+    /// The dates change with any DDL, so the same rows mean the same columns. Grants and security policies change no
+    /// date. sys.tables lacks the tables on which the user has no permission.
     /// </summary>
     private const string InstancesSql = """
         SELECT i.object_id, i.start_lsn, i.capture_instance, i.source_object_id, SCHEMA_NAME(s.schema_id), s.name,
           s.modify_date, c.modify_date, CASE WHEN i.partition_switch = 1 AND EXISTS (SELECT 1 FROM sys.partitions AS p
-            WHERE p.object_id = i.source_object_id AND p.partition_number > 1) THEN 1 ELSE 0 END
+            WHERE p.object_id = i.source_object_id AND p.partition_number > 1) THEN 1 ELSE 0 END,
+          HAS_PERMS_BY_NAME(NULL, 'DATABASE', 'UNMASK'), (SELECT COUNT(*) FROM sys.security_predicates AS f
+            JOIN sys.security_policies AS y ON y.object_id = f.object_id
+            WHERE f.target_object_id = i.source_object_id AND f.predicate_type_desc = 'FILTER' AND y.is_enabled = 1)
         FROM cdc.change_tables AS i LEFT JOIN sys.tables AS s ON s.object_id = i.source_object_id
         LEFT JOIN sys.tables AS c ON c.object_id = i.object_id
         WHERE i.start_lsn IS NOT NULL ORDER BY i.source_object_id, i.create_date, i.object_id
         """;
 
+    /// <summary>
+    /// The built-in types have IDs below 256. The system type of a vector is varbinary, and that of a CLR type 240.
+    /// Before SQL Server 2022, UNMASK is no permission of a column, and its test gives NULL.
+    /// </summary>
     private const string ColumnsSql = """
-        SELECT k.object_id, k.column_name, CASE WHEN c.system_type_id <> 240 THEN TYPE_NAME(c.system_type_id)
-            WHEN c.user_type_id < 256 THEN TYPE_NAME(c.user_type_id) ELSE 'assembly' END,
+        SELECT k.object_id, k.column_name, CASE WHEN c.user_type_id < 256 THEN TYPE_NAME(c.user_type_id)
+            WHEN c.system_type_id = 240 THEN 'assembly' ELSE TYPE_NAME(c.system_type_id) END,
           k.column_ordinal, s.name, c.max_length, c.precision, c.scale, s.is_nullable,
-          OBJECT_DEFINITION(s.default_object_id), s.collation_name, k.column_id
+          OBJECT_DEFINITION(s.default_object_id), s.collation_name, k.column_id,
+          COLLATIONPROPERTY(s.collation_name, 'CodePage'), s.is_masked,
+          HAS_PERMS_BY_NAME(QUOTENAME(OBJECT_SCHEMA_NAME(s.object_id)) + '.' + QUOTENAME(OBJECT_NAME(s.object_id)),
+            'OBJECT', 'UNMASK', s.name, 'COLUMN')
         FROM cdc.captured_columns AS k JOIN cdc.change_tables AS i ON i.object_id = k.object_id
         JOIN sys.columns AS c ON c.object_id = k.object_id AND c.name = k.column_name COLLATE CATALOG_DEFAULT
         LEFT JOIN sys.columns AS s ON s.object_id = i.source_object_id AND s.column_id = k.column_id
@@ -87,7 +112,31 @@ internal sealed class DatabaseCatalog(Session session, string database)
     public async Task<DatabaseState> StateAsync(CancellationToken cancellation)
     {
         var row = (await QueryAsync(StateSql, cancellation))[0];
-        return new DatabaseState(row[0] == "1", row[1] == "1", row[2]!, row[3] == "1", row[4]!);
+        return new DatabaseState(row[0] == "1", row[1] == "1", row[2]!, row[3] == "1", row[4]!)
+        {
+            AlwaysReadsVersions = row[5] == "1",
+            IsAzureSql = row[6] == AzureSqlEdition,
+            CodePage = row[7],
+            SeesPolicies = row[8] == "1",
+        };
+    }
+
+    /// <summary>
+    /// The bytes that one statement may write into a captured column; null without a limit. A server that does not
+    /// show the option counts as having its default.
+    /// </summary>
+    public async Task<long?> TextLimitAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            var rows = await QueryAsync(TextLimitSql, cancellation);
+            var limit = rows is [[var bytes]] ? Number(bytes) : DefaultTextLimit;
+            return limit is -1 or int.MaxValue ? null : limit;
+        }
+        catch (SqlServerException error) when (!error.IsTransient)
+        {
+            return DefaultTextLimit;
+        }
     }
 
     /// <summary>The LSNs that the change tables cover; null before the capture job's first run.</summary>
@@ -142,7 +191,10 @@ internal sealed class DatabaseCatalog(Session session, string database)
                 Bytes = Number(row[5]),
                 Uncaptured = [.. columns[(row[0], IsComputed: false)].Except(captured)],
             };
-            return new ListedTable(table, instance, row[6] == "1", [.. columns[(row[0], IsComputed: true)]]);
+            return new ListedTable(table, instance, row[6] == "1", [.. columns[(row[0], IsComputed: true)]])
+            {
+                HasLargeColumns = instance?.Columns.Any(column => column.IsLob) ?? Number(row[7]) > 0,
+            };
         });
     }
 
@@ -171,6 +223,11 @@ internal sealed class DatabaseCatalog(Session session, string database)
             {
                 End = rows.ElementAtOrDefault(index + 1) is { } next && next[3] == row[3] ? Lsn.Parse(next[1]) : null,
                 CanSwitchPartitions = row[8] == "1",
+                TableId = row[3]!,
+                HasKeyOrder = key.DistinctBy(part => part.IsDescending).Count() == 1
+                    && !key.Skip(1).Any(part => part.Partitions),
+                HasRowPolicy = Number(row[10]) > 0,
+                Masked = [.. own.Where(it => row[9] != "1" && it[13] == "1" && it[14] != "1").Select(it => it[1]!)],
             };
         }).ToList();
         if (instances.Find(instance => instance.Columns.Count == 0) is { } dropped)
@@ -209,18 +266,37 @@ internal sealed class DatabaseCatalog(Session session, string database)
         NotNull = row[8] == "0",
         Default = row[9],
         Collation = row[10],
+        Id = (int)Number(row[11]),
+        CodePage = row[12],
     };
 
-    private async Task<Dictionary<string, List<(string Id, string Name)>>> KeysAsync(CancellationToken cancellation) =>
+    private async Task<Dictionary<string, List<KeyColumn>>> KeysAsync(CancellationToken cancellation) =>
         (await QueryAsync(KeysSql, cancellation)).GroupBy(row => row[0]!).ToDictionary(table => table.Key,
-            table => table.Where(row => row[1] == table.First()[1]).Select(row => (row[2]!, row[3]!)).ToList());
+            table => table.Where(row => row[1] == table.First()[1])
+                .Select(row => new KeyColumn(row[2]!, row[3]!, row[4] == "1", Number(row[5]) > 0)).ToList());
 
     private Task<List<string?[]>> QueryAsync(string sql, CancellationToken cancellation) =>
         session.QueryAsync(database, sql, cancellation);
+
+    /// <param name="Partitions">Whether the index is partitioned by it.</param>
+    private sealed record KeyColumn(string Id, string Name, bool IsDescending, bool Partitions);
 }
 
 internal sealed record DatabaseState(
-    bool IsEnabled, bool AllowsSnapshots, string User, bool MayReadChanges, string Name);
+    bool IsEnabled, bool AllowsSnapshots, string User, bool MayReadChanges, string Name)
+{
+    /// <summary>Whether READ COMMITTED reads row versions, and so locks no row.</summary>
+    public bool AlwaysReadsVersions { get; init; }
+
+    /// <summary>Azure SQL Database, which has no Agent and no server options. A managed instance has both.</summary>
+    public bool IsAzureSql { get; init; }
+
+    /// <summary>That of the database's collation.</summary>
+    public string? CodePage { get; init; }
+
+    /// <summary>Whether the catalog shows the user every security policy.</summary>
+    public bool SeesPolicies { get; init; }
+}
 
 /// <param name="First">The oldest LSN that the cleanup job has kept.</param>
 /// <param name="Last">The newest LSN that the capture job has processed.</param>
@@ -236,4 +312,8 @@ internal sealed record LogRange(Lsn First, Lsn Last, long AgeSeconds, string Las
 /// <param name="MayRead">Whether the user may select from it.</param>
 /// <param name="Computed">Its computed columns, which no instance has values of.</param>
 internal sealed record ListedTable(
-    SourceTable Table, CaptureInstance? Instance, bool MayRead, IReadOnlyList<string> Computed);
+    SourceTable Table, CaptureInstance? Instance, bool MayRead, IReadOnlyList<string> Computed)
+{
+    /// <summary>Whether it has a large type among the columns that are captured, or would be.</summary>
+    public bool HasLargeColumns { get; init; }
+}

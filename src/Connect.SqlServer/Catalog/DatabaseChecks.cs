@@ -11,12 +11,8 @@ internal sealed class DatabaseChecks(SourceContext context, DatabaseCatalog cata
 {
     private readonly string _use = $"USE {TSql.Name(catalog.Name)};";
 
-    /// <summary>No user of RDS or Cloud SQL may call the system's procedure. Cloud SQL has no telling host name.
-    /// </summary>
-    private string Enabling =>
-        context.Config[SqlServerProperties.Hostname].EndsWith(".rds.amazonaws.com", StringComparison.OrdinalIgnoreCase)
-            ? $"EXEC msdb.dbo.rds_cdc_enable_db {TSql.Text(catalog.Name)};"
-            : $"{_use} EXEC sys.sp_cdc_enable_db; /* Cloud SQL has msdb.dbo.gcloudsql_cdc_enable_db 'DATABASE' */";
+    private bool IsRds =>
+        context.Config[SqlServerProperties.Hostname].EndsWith(".rds.amazonaws.com", StringComparison.OrdinalIgnoreCase);
 
     public async Task<List<Finding>> RunAsync(IReadOnlyList<SourceTable> captured, CancellationToken cancellation)
     {
@@ -27,47 +23,56 @@ internal sealed class DatabaseChecks(SourceContext context, DatabaseCatalog cata
         if (state.Name != catalog.Name)
             return [new("database_name", $"the server spells database {catalog.Name} as {state.Name}, and the name is "
                 + "part of each topic's", $"write {state.Name} in database.names")];
+        var large = new LargeValues(await catalog.TextLimitAsync(cancellation), state, IsRds);
+        List<Finding> found = [.. large.Findings(chosen)];
         if (!state.IsEnabled)
-            return [new("cdc_disabled", $"CDC is not enabled in database {catalog.Name}",
-                Enabling), .. chosen.Select(listed => Unlogged(listed.Table))];
+            return [.. found, new("cdc_disabled", $"CDC is not enabled in database {catalog.Name}", Enabling(state)),
+                .. chosen.Select(listed => Unlogged(listed, large))];
         if (!state.MayReadChanges)
             return [new("select_privilege", $"user {state.User} may not read the change tables of {catalog.Name}",
                 $"{_use} GRANT SELECT ON SCHEMA::cdc TO {user};")];
-        List<Finding> found = [.. chosen.SelectMany(listed => OfTable(listed, user))];
+        found.AddRange(chosen.SelectMany(
+            listed => listed.Instance is { } instance ? OfTable(listed, instance, user) : [Unlogged(listed, large)]));
+        var instances = chosen.Select(listed => listed.Instance).OfType<CaptureInstance>().ToList();
+        found.AddRange(new ReadChecks(context, state).Of(instances));
         found.AddRange(HiddenTables.Findings(catalog));
-        found.AddRange(await catalog.LogAsync(cancellation) is { } log ? CaptureJob.Stalled(catalog.Name, log)
-            : [CaptureJob.NeverRan(catalog.Name)]);
+        found.AddRange(await CaptureJob.CheckAsync(catalog, await catalog.LogAsync(cancellation), cancellation));
         if (context.Config[SqlServerProperties.SnapshotIsolationMode] == "snapshot" && !state.AllowsSnapshots)
             found.Add(new("snapshot_isolation", $"database {catalog.Name} does not allow snapshot isolation",
                 $"ALTER DATABASE {TSql.Name(catalog.Name)} SET ALLOW_SNAPSHOT_ISOLATION ON;"));
-        var skipped = tables.Except(chosen).Select(listed => listed.Table)
-            .Where(table => table.IsUnlogged && context.Tables.Includes(table with { IsUnlogged = false })).ToList();
-        if (skipped.Count > 0)
-            found.Add(new("tables_without_cdc", $"CDC is not enabled for {NameList.Of(skipped.Select(t => t.FullName))}"
-                + ", so they are not captured", Enable(skipped[0], ""))
+        var skipped = tables.Except(chosen)
+            .Where(it => it.Table.IsUnlogged && context.Tables.Includes(it.Table with { IsUnlogged = false })).ToList();
+        if (skipped is [var first, ..])
+            found.Add(new("tables_without_cdc", "CDC is not enabled for "
+                + $"{NameList.Of(skipped.Select(it => it.Table.FullName))}, so they are not captured",
+                FirstInstance(first, large))
             { Severity = Severity.Hint });
         return found;
     }
 
+    /// <summary>No user of RDS or Cloud SQL may call the system's procedure. Cloud SQL has no telling host name.
+    /// </summary>
+    private string Enabling(DatabaseState state) => IsRds
+        ? $"EXEC msdb.dbo.rds_cdc_enable_db {TSql.Text(catalog.Name)};"
+        : $"{_use} EXEC sys.sp_cdc_enable_db; " + (state.IsAzureSql ? "/* Basic and S0 to S2 have no CDC */"
+            : "/* Cloud SQL has msdb.dbo.gcloudsql_cdc_enable_db 'DATABASE' */");
+
     /// <summary>A migration may be about to enable it, so the connector waits.</summary>
-    private Finding Unlogged(SourceTable table) =>
-        new("table_without_cdc", $"CDC is not enabled for {table.FullName}", Enable(table, ""))
+    private Finding Unlogged(ListedTable listed, LargeValues large) =>
+        new("table_without_cdc", $"CDC is not enabled for {listed.Table.FullName}", FirstInstance(listed, large))
         {
             Severity = Severity.Wait,
         };
 
+    private string FirstInstance(ListedTable listed, LargeValues large) => large.Before(listed)
+        + Enable(listed.Table, "") + " /* TRUNCATE TABLE and renaming a column then fail */";
+
     private string Enable(SourceTable table, string more) => $"{_use} EXEC sys.sp_cdc_enable_table @source_schema = "
         + $"{TSql.Text(table.Schema)}, @source_name = {TSql.Text(table.Name)}, @role_name = NULL{more};";
 
-    private IEnumerable<Finding> OfTable(ListedTable listed, string user)
+    private IEnumerable<Finding> OfTable(ListedTable listed, CaptureInstance instance, string user)
     {
         var table = listed.Table;
-        if (listed.Instance is not { } instance)
-        {
-            yield return Unlogged(table);
-            yield break;
-        }
-
         var secondName = $", @capture_instance = {TSql.Text(instance.Name + "_2")}";
         var second = Enable(table, secondName);
         if (!listed.MayRead)

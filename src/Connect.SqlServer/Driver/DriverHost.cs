@@ -21,57 +21,85 @@ public static class DriverHost
         // The environment has overridden the program's switch for the runtime, but the driver reads the switch itself.
         CultureInfo.DefaultThreadCurrentCulture = CultureInfo.InvariantCulture;
         AppContext.SetSwitch("System.Globalization.Invariant", false);
-        using var connection = new SqlConnection();
-        await using var result = new OpenResult();
+        await using var connection = new Connection();
         using var input = new StreamReader(Console.OpenStandardInput());
         using var output = new StreamWriter(Console.OpenStandardOutput()) { AutoFlush = true };
         while (input.ReadLine() is { } line)
         {
             var request = JsonSerializer.Deserialize(line, DriverJson.Default.DriverRequest)!;
-            var response = await RespondAsync(connection, result, request);
+            var response = await connection.RespondAsync(request);
             output.WriteLine(JsonSerializer.Serialize(response, DriverJson.Default.DriverResponse));
         }
         return 0;
     }
 
-    private static async Task<DriverResponse> RespondAsync(
-        SqlConnection connection, OpenResult result, DriverRequest request)
+    /// <summary>The connection with its open transaction and result.</summary>
+    private sealed class Connection : IAsyncDisposable
     {
-        try
+        private readonly SqlConnection _connection = new();
+        private readonly OpenResult _result = new();
+        private SqlTransaction? _lastTransaction;
+
+        /// <summary>A transaction loses its connection when a statement or an error ends it.</summary>
+        private SqlTransaction? Transaction => _lastTransaction?.Connection is null ? null : _lastTransaction;
+
+        public async Task<DriverResponse> RespondAsync(DriverRequest request)
         {
-            if (request is { IsPaged: true, Sql: null })
-                return await result.NextAsync();
-            await result.DisposeAsync();
+            try
+            {
+                return request is { IsPaged: true, Sql: null } ? await _result.NextAsync() : await RunAsync(request);
+            }
+            catch (Exception e) when (e is SqlException or InvalidOperationException or ArgumentException)
+            {
+                // Only the inner exception says why a certificate was refused.
+                var error = e.InnerException is AuthenticationException tls ? $"{e.Message} {tls.Message}" : e.Message;
+                return new DriverResponse(null, error, (e as SqlException)?.Number ?? 0,
+                    IsLost: e is not ArgumentException && _connection.State != ConnectionState.Open);
+            }
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            await _result.DisposeAsync();
+            await _connection.DisposeAsync();
+            _lastTransaction?.Dispose();
+        }
+
+        private async Task<DriverResponse> RunAsync(DriverRequest request)
+        {
+            await _result.DisposeAsync();
             if (request.ConnectionString is { } settings)
             {
-                connection.ConnectionString = settings;
-                await connection.OpenAsync();
+                _connection.ConnectionString = settings;
+                await _connection.OpenAsync();
             }
+            if (request.BeginsTransaction)
+                _lastTransaction = (SqlTransaction)await _connection.BeginTransactionAsync();
             if (request.Table is { } table)
-                await CopyAsync(connection, table, request.Rows!);
+                await CopyAsync(table, request.Rows!);
             if (request.Sql is not { } sql)
                 return new DriverResponse();
-            await result.OpenAsync(new SqlCommand(sql, connection));
-            return request.IsPaged ? await result.NextAsync() : await result.AllAsync();
+            await _result.OpenAsync(new SqlCommand(sql, _connection, Transaction));
+            var response = request.IsPaged ? await _result.NextAsync() : await _result.AllAsync();
+            if (request.EndsAfterPage)
+                await _result.DisposeAsync();
+            return response;
         }
-        catch (Exception e) when (e is SqlException or InvalidOperationException or ArgumentException)
-        {
-            // Only the inner exception says why a certificate was refused.
-            var error = e.InnerException is AuthenticationException tls ? $"{e.Message} {tls.Message}" : e.Message;
-            return new DriverResponse(null, error, (e as SqlException)?.Number ?? 0,
-                IsLost: e is not ArgumentException && connection.State != ConnectionState.Open);
-        }
-    }
 
-    private static async Task CopyAsync(SqlConnection connection, string table, List<string?[]> rows)
-    {
-        using var data = new DataTable();
-        foreach (var _ in rows[0])
-            data.Columns.Add();
-        foreach (var row in rows)
-            data.Rows.Add([.. row]);
-        using var copy = new SqlBulkCopy(connection) { DestinationTableName = table, BulkCopyTimeout = 0 };
-        await copy.WriteToServerAsync(data);
+        private async Task CopyAsync(string table, List<string?[]> rows)
+        {
+            using var data = new DataTable();
+            foreach (var _ in rows[0])
+                data.Columns.Add();
+            foreach (var row in rows)
+                data.Rows.Add([.. row]);
+            using var copy = new SqlBulkCopy(_connection, SqlBulkCopyOptions.Default, Transaction)
+            {
+                DestinationTableName = table,
+                BulkCopyTimeout = 0,
+            };
+            await copy.WriteToServerAsync(data);
+        }
     }
 
     /// <summary>The result that is being read.</summary>

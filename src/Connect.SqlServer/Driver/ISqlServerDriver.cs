@@ -19,6 +19,15 @@ internal sealed record DriverRequest(
     /// </summary>
     public bool IsPaged { get; init; }
 
+    /// <summary>Whether the result ends with its first page, so that the server keeps no lock for the rest.</summary>
+    public bool EndsAfterPage { get; init; }
+
+    /// <summary>
+    /// Begins a transaction, which a later COMMIT or ROLLBACK ends. The driver refuses a bulk copy in a transaction
+    /// that a statement has begun.
+    /// </summary>
+    public bool BeginsTransaction { get; init; }
+
     /// <summary>With a connection string: the CAs to trust in place of the system's; null for those.</summary>
     [JsonIgnore]
     public Truststore? Truststore { get; init; }

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Globalization;
+using Microsoft.Data.SqlTypes;
 
 namespace Millrace.Connect.SqlServer.Driver;
 
@@ -43,6 +44,9 @@ internal static class ResultText
         DateTime time => time.ToString(DateTimeFormat, CultureInfo.InvariantCulture),
         DateTimeOffset time => time.ToString(DateTimeFormat + "zzz", CultureInfo.InvariantCulture),
         Guid id => id.ToString().ToUpperInvariant(),
+
+        // The server's own text has eight digits, and a float may need nine.
+        SqlVector<float> vector => $"[{string.Join(',', vector.Memory.ToArray().Select(element => Of(element)))}]",
         _ => Convert.ToString(value, CultureInfo.InvariantCulture),
     };
 }

@@ -27,16 +27,27 @@ internal sealed class Session(ISqlServerDriver driver) : IAsyncDisposable
     }
 
     public async Task<List<string?[]>> QueryAsync(string database, string sql, CancellationToken cancellation) =>
-        (await SendAsync(new DriverRequest(Sql: $"USE {TSql.Name(database)}; {sql}"), cancellation)).Rows ?? [];
+        (await SendAsync(RequestOf(database, sql, readsVersions: false), cancellation)).Rows ?? [];
 
-    /// <summary>Returns the first page of a result.</summary>
-    public Task<DriverResponse> PageAsync(string database, string sql, CancellationToken cancellation) =>
-        SendAsync(new DriverRequest(Sql: $"USE {TSql.Name(database)}; {sql}") { IsPaged = true }, cancellation);
+    /// <summary>Returns the first page of a result, and abandons the rest, so that the query keeps no lock.</summary>
+    public Task<DriverResponse> PageAsync(string database, string sql, CancellationToken cancellation) => SendAsync(
+        RequestOf(database, sql, readsVersions: false) with { IsPaged = true, EndsAfterPage = true }, cancellation);
+
+    /// <summary>Returns the first page of a result that stays open. Until its end it may block writers.</summary>
+    /// <param name="readsVersions">Whether to use snapshot isolation, which locks no row.</param>
+    public Task<DriverResponse> OpenResultAsync(
+        string database, string sql, bool readsVersions, CancellationToken cancellation) =>
+        SendAsync(RequestOf(database, sql, readsVersions) with { IsPaged = true }, cancellation);
 
     public Task<DriverResponse> NextPageAsync(CancellationToken cancellation) =>
         SendAsync(new DriverRequest { IsPaged = true }, cancellation);
 
     public ValueTask DisposeAsync() => driver.DisposeAsync();
+
+    /// <summary>An isolation level outlasts its batch, so each batch sets its own.</summary>
+    private static DriverRequest RequestOf(string database, string sql, bool readsVersions) => new(
+        Sql: $"USE {TSql.Name(database)}; SET TRANSACTION ISOLATION LEVEL "
+            + $"{(readsVersions ? "SNAPSHOT" : "READ COMMITTED")}; {sql}");
 
     private async Task<DriverResponse> SendAsync(DriverRequest request, CancellationToken cancellation) =>
         await driver.SendAsync(request, cancellation) is var response && response.Error is null ? response

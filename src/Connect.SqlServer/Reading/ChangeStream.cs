@@ -72,8 +72,8 @@ internal sealed class ChangeStream(
     private async Task PollAsync(DatabaseCatalog catalog, IChangeOutput output, CancellationToken cancellation)
     {
         var log = await LogAsync(catalog, cancellation);
-        context.Findings.Replace(
-            CaptureJob.Stopped(catalog.Name).Equals, CaptureJob.Stalled(catalog.Name, log), context.Log);
+        context.Findings.Replace(finding => CaptureJob.IsOf(finding, catalog),
+            await CaptureJob.CheckAsync(catalog, log, cancellation), context.Log);
         var plan = await PlanAsync(catalog, log, cancellation);
         context.Findings.Replace(
             finding => HiddenTables.IsOf(finding, catalog), HiddenTables.Findings(catalog), context.Log);

@@ -7,46 +7,54 @@ using Millrace.Connect.SqlServer.Driver;
 namespace Millrace.Connect.SqlServer.Reading;
 
 /// <summary>
-/// Reads a table in the columns of its capture instance, so that snapshot rows and changes have one schema.
+/// Reads a table in the columns of its capture instance, so that snapshot rows and changes have one schema. A result
+/// that waits for its reader keeps its locks, so where the key allows it, each page is a query of its own.
 /// </summary>
 internal sealed class TableReader : ITableReader
 {
+    /// <summary>Fewer than a page holds, so that a range of narrow rows is read to its end.</summary>
+    private const int RangeRows = 4000;
+
     private readonly Session _session;
+    private readonly CaptureInstance _instance;
     private readonly int[] _key;
-    private readonly int[] _places;
-    private DriverResponse _page;
+    private int[] _places;
+
+    /// <summary>The query for the next page; null if the session's result has it.</summary>
+    private TableQuery? _range;
+    private DriverResponse _page = new([]);
     private int _next;
 
-    private TableReader(Session session, TableSchema schema, int[] key, int[] places, DriverResponse page) =>
-        (_session, Schema, _key, _places, _page) = (session, schema, key, places, page);
+    private TableReader(Session session, CaptureInstance instance, TableSchema schema, TableQuery query)
+    {
+        (_session, _instance, Schema) = (session, instance, schema);
+        _key = [.. query.OrderBy.Select(name => IndexOf(instance, name))];
+        _places = [.. Enumerable.Range(0, instance.Columns.Count)];
+    }
 
     public TableSchema Schema { get; }
 
+    public static bool CanReadInRanges(CaptureInstance instance, TableQuery query) =>
+        instance.HasKeyOrder && query is { Select: null, Limit: null, IsDescending: false }
+        && (query.OrderBy.Count == 0 || query.OrderBy.SequenceEqual(instance.Table.Key));
+
+    /// <param name="readsVersions">Whether to run one query under snapshot isolation.</param>
     /// <exception cref="UnreadableTableException">The query fails for this table alone.</exception>
-    public static async Task<ITableReader> OpenAsync(Session session, CaptureInstance? instance,
-        InstanceSchemas schemas, TableQuery query, CancellationToken cancellation)
+    public static async Task<ITableReader> OpenAsync(Session session, CaptureInstance instance, TableSchema schema,
+        TableQuery query, bool readsVersions, CancellationToken cancellation)
     {
-        var name = query.Table.FullName;
-        if (instance is null)
-            throw new UnreadableTableException(
-                "UNKNOWN_SCHEMA", $"{name} has no capture instance", "enable CDC for it");
+        var reader = new TableReader(session, instance, schema, query);
         try
         {
-            var page =
-                await session.PageAsync(query.Table.Database!, query.Select ?? Sql(instance, query), cancellation);
-            int[] places = [.. instance.Columns.Select((column, index) => query.Select is null ? index
-                : page.Columns!.FindIndex(it => it.Equals(column.SourceName, StringComparison.OrdinalIgnoreCase)))];
-            var schema = schemas.Of(instance);
-            if (schema.Keys.FirstOrDefault(key => places[key.Index] < 0) is { } missing)
-                throw new UnreadableTableException(
-                    "SQL_EXCEPTION", $"the SELECT for {name} lacks the key column {missing.Name}", "select it");
-            int[] order = [.. query.OrderBy.Select(key => IndexOf(instance, key))];
-            return new TableReader(session, schema, order, places, page);
+            await (!readsVersions && CanReadInRanges(instance, query)
+                ? reader.ReadRangeAsync(query with { OrderBy = instance.Table.Key, Limit = RangeRows }, cancellation)
+                : reader.OpenResultAsync(query, readsVersions, cancellation));
+            return reader;
         }
         catch (SqlServerException e) when (!e.IsTransient)
         {
-            throw new UnreadableTableException(
-                "SQL_EXCEPTION", $"cannot read {name}: {e.Message}", "correct the condition, or grant SELECT", e);
+            throw new UnreadableTableException("SQL_EXCEPTION", $"cannot read {query.Table.FullName}: {e.Message}",
+                "correct the condition, or grant SELECT", e);
         }
     }
 
@@ -67,7 +75,10 @@ internal sealed class TableReader : ITableReader
         {
             if (!_page.HasMore)
                 return false;
-            (_page, _next) = (await _session.NextPageAsync(cancellation), 0);
+            if (_range is null)
+                (_page, _next) = (await _session.NextPageAsync(cancellation), 0);
+            else
+                await ReadRangeAsync(_range, cancellation);
         }
 
         var values = _page.Rows[_next++];
@@ -81,6 +92,37 @@ internal sealed class TableReader : ITableReader
 
     /// <summary>The session's next request abandons the rest of the result.</summary>
     public ValueTask DisposeAsync() => default;
+
+    private async Task OpenResultAsync(TableQuery query, bool readsVersions, CancellationToken cancellation)
+    {
+        _page = await _session.OpenResultAsync(
+            query.Table.Database!, query.Select ?? Sql(_instance, query), readsVersions, cancellation);
+        if (query.Select is null)
+            return;
+        _places = [.. _instance.Columns.Select(column =>
+            _page.Columns!.FindIndex(it => it.Equals(column.SourceName, StringComparison.OrdinalIgnoreCase)))];
+        if (Schema.Keys.FirstOrDefault(key => _places[key.Index] < 0) is { } missing)
+            throw new UnreadableTableException("SQL_EXCEPTION",
+                $"the SELECT for {query.Table.FullName} lacks the key column {missing.Name}", "select it");
+    }
+
+    private async Task ReadRangeAsync(TableQuery range, CancellationToken cancellation)
+    {
+        var page = await _session.PageAsync(range.Table.Database!, Sql(_instance, range), cancellation);
+        var rows = page.Rows!;
+        (_page, _next) = (page, 0);
+        if (!page.HasMore && rows.Count < RangeRows)
+            return;
+
+        // Invalid text arrives with replacement characters, and as a bound would select other rows.
+        var key = range.OrderBy.Select(name => IndexOf(_instance, name)).ToList();
+        var last = rows.FindLastIndex(row => !key.Exists(at => row[at]!.Contains('\uFFFD', StringComparison.Ordinal)));
+        if (last < 0)
+            throw new UnreadableTableException("SQL_EXCEPTION", $"the keys of {range.Table.FullName} are no valid text",
+                "set snapshot.isolation.mode=snapshot, which needs no ranges");
+        _page = page with { Rows = rows[..(last + 1)], HasMore = true };
+        _range = range with { After = key.ConvertAll(at => rows[last][at]!) };
+    }
 
     private static int IndexOf(CaptureInstance instance, string column) =>
         instance.Columns.ToList().FindIndex(it => it.Name == column && it.SourceName is not null) is >= 0 and var index

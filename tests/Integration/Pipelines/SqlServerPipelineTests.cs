@@ -221,7 +221,7 @@ public sealed class SqlServerPipelineTests(Servers servers)
     private async Task WithWorkerAsync(InstalledPlugin source, Func<IConnectors, Task> use)
     {
         await using var broker = await MillraceBroker.StartAsync(new() { Log = _ => { } });
-        var sink = new JdbcSink(JdbcFlavor.Debezium) { NewSqlServerDriver = () => _target };
+        var sink = new JdbcSink(JdbcFlavor.Debezium) { NewSqlServerDriver = _target.Connect };
         var plugins = new ConnectorPlugins(
             [WithUrls(source), WithUrls(InstalledPlugin.Sink(SqlTarget.Debezium, () => new SinkPlugin(sink)))]);
         var pipelines = new PipelineHost();

@@ -23,6 +23,19 @@ internal sealed class FakeDatabase(string name)
 
     public long AgeSeconds { get; set; }
 
+    public bool AllowsSnapshots { get; set; }
+
+    public bool MayUnmask { get; set; }
+
+    /// <summary>Whether the user has VIEW DEFINITION, without which the catalog shows no security policy.</summary>
+    public bool SeesPolicies { get; set; } = true;
+
+    /// <summary>Azure SQL Database has no Agent, and no option can be set.</summary>
+    public bool IsAzureSql { get; set; }
+
+    /// <summary>The option max text repl size. A new server has 65536.</summary>
+    public long TextLimit { get; set; } = -1;
+
     /// <summary>Whether commits reach the change tables only by <see cref="Scan"/>.</summary>
     public bool IsJobStopped { get; set; }
 
@@ -108,7 +121,13 @@ internal sealed class FakeDatabase(string name)
 
     public sealed record Column(int Id, string Name, string Type, string Bytes)
     {
-        public int Scale => Type is "time" or "datetime2" or "datetimeoffset" ? 7 : 0;
+        public (int Precision, int Scale) Digits => Type switch
+        {
+            "time" or "datetime2" or "datetimeoffset" => (27, 7),
+            "datetime" => (23, 3),
+            "decimal" => (10, 2),
+            _ => (0, 0),
+        };
     }
 
     public sealed record Table(int Id, string Name)
@@ -127,6 +146,14 @@ internal sealed class FakeDatabase(string name)
         public bool IsGranted { get; set; } = true;
 
         public bool CanSwitchPartitions { get; set; }
+
+        public List<string> Masked { get; } = [];
+
+        /// <summary>The columns whose code page is not the database's.</summary>
+        public List<string> Cyrillic { get; } = [];
+
+        /// <summary>The filter predicate of a security policy.</summary>
+        public Func<Values, bool>? Policy { get; set; }
     }
 
     public sealed record Instance(int Id, string Name, Table Table, List<Column> Columns)
@@ -143,9 +170,13 @@ internal sealed class FakeDatabase(string name)
         public string Lsn { get; } = Hex(lsn);
 
         /// <summary>Inserts or updates a row with values in the order of the columns.</summary>
+        /// <exception cref="InvalidOperationException">A value is too large for a captured table.</exception>
         public void Put(string table, params object?[] values)
         {
             var into = database.Tables[table];
+            if (database.TextLimit >= 0 && database.Instances.Exists(it => it.Table == into)
+                && values.OfType<string>().Any(text => text.Length > database.TextLimit))
+                throw new InvalidOperationException("Length of LOB data to be replicated exceeds configured maximum");
             var old = into.Rows.GetValueOrDefault(values[0]!);
             var row = into.Rows[values[0]!] = new Values(old ?? []);
             foreach (var (column, value) in into.Columns.Zip(values))
@@ -198,7 +229,9 @@ internal sealed class FakeDatabase(string name)
                     var isSame = other is not null && Equals(value, other.GetValueOrDefault(column.Name));
                     mask |= isSame ? 0 : 1 << index;
                     captured[column.Name] = (column.Type == "text" && operation is 1 or 3)
-                        || (column.Bytes == "-1" && operation == 3 && isSame) ? null : value;
+                        || (column.Bytes == "-1" && operation == 3 && isSame) ? null
+                        : table.Cyrillic.Contains(column.Name) && value is string text
+                            ? string.Concat(text.Select(c => char.IsAscii(c) ? c : '?')) : value;
                 }
 
                 captured["__$update_mask"] = mask.ToString("x4", CultureInfo.InvariantCulture);

@@ -1,6 +1,6 @@
-using System.Globalization;
 using Microsoft.SqlServer.TransactSql.ScriptDom;
 using Millrace.Integration.Sinks.Jdbc;
+using static Millrace.Integration.Capture.SqlServer.FakeExpressions;
 using Values = System.Collections.Generic.Dictionary<string, object?>;
 
 namespace Millrace.Integration.Capture.SqlServer;
@@ -11,7 +11,9 @@ namespace Millrace.Integration.Capture.SqlServer;
 /// </summary>
 internal sealed class FakeQueries(FakeDatabase database)
 {
-    public const string CommitTime = "2026-01-02T04:04:05.0060000+01:00";
+    private const int Latin = 1252, Cyrillic = 1251, Enterprise = 3, AzureSql = 5;
+
+    private FakeExpressions Expressions => field ??= new(query => Run(query).Any());
 
     public static List<string> NamesOf(QuerySpecification query) => [.. query.SelectElements.Select(
         element => ((element as SelectScalarExpression)?.Expression as ColumnReferenceExpression)
@@ -33,10 +35,10 @@ internal sealed class FakeQueries(FakeDatabase database)
             return database.Log.Where(lsn => Test(wanted, new() { ["start_lsn"] = lsn }))
                 .Select(lsn => new object?[] { TimeOf(lsn) });
         if (schema == "sys" || (schema == "cdc" && !table!.EndsWith("_CT", StringComparison.Ordinal)))
-            return Catalog(table!, query.SelectElements.Count, isOuterJoin);
+            return Catalog(table!, query.SelectElements, isOuterJoin);
         if (schema == "dbo" && !database.Tables[table!].IsGranted)
             throw new UnauthorizedAccessException();
-        IEnumerable<Values> rows = table is null ? [[]] : schema == "dbo" ? database.Tables[table].Rows.Values
+        IEnumerable<Values> rows = table is null ? [[]] : schema == "dbo" ? Visible(database.Tables[table])
             : (database.Instances.Find(it => it.Name + "_CT" == table) ?? throw new KeyNotFoundException()).Changes;
         rows = rows.Where(row => query.WhereClause is null || Test(query.WhereClause.SearchCondition, row));
         foreach (var order in (query.OrderByClause?.OrderByElements ?? []).Reverse())
@@ -48,9 +50,6 @@ internal sealed class FakeQueries(FakeDatabase database)
                 .Select(element => Value(element.Expression, row)).ToArray());
     }
 
-    private static int Compare(object? a, object? b) =>
-        a is string text ? string.CompareOrdinal(text, (string?)b) : Comparer<object?>.Default.Compare(a, b);
-
     private string TimeOf(string lsn) => database.Times.GetValueOrDefault(lsn, "2026-01-02T04:04:05.007");
 
     private IEnumerable<object?[]> Bounds(QuerySpecification outer, QuerySpecification inner)
@@ -61,70 +60,59 @@ internal sealed class FakeQueries(FakeDatabase database)
             .Where((_, index) => (index + 1) % step == 0).Select(key => new[] { key });
     }
 
-    private object? Value(ScalarExpression expression, Values row) => expression switch
+    /// <summary>A policy filters, and a mask replaces, what a query of the table returns.</summary>
+    private IEnumerable<Values> Visible(FakeDatabase.Table table)
     {
-        ColumnReferenceExpression column => row.GetValueOrDefault(column.MultiPartIdentifier.Identifiers[^1].Value),
-        IntegerLiteral number => long.Parse(number.Value, CultureInfo.InvariantCulture),
-        StringLiteral text => text.Value,
-        BinaryLiteral bytes => Convert.ToHexStringLower(Convert.FromHexString(bytes.Value[2..])),
-        NullLiteral => null,
-        ParenthesisExpression inner => Value(inner.Expression, row),
-        BinaryExpression sum => $"{Value(sum.FirstExpression, row)}{Value(sum.SecondExpression, row)}",
-        CastCall cast => Value(cast.Parameter, row) is var value && cast.DataType.Name.BaseIdentifier.Value == "bigint"
-            ? Convert.ToInt64(value, CultureInfo.InvariantCulture) : value,
-        SearchedCaseExpression choice => Value(Test(choice.WhenClauses[0].WhenExpression, row)
-            ? choice.WhenClauses[0].ThenExpression : choice.ElseExpression, row),
-        ScalarSubquery => CommitTime,
-        _ => throw new NotSupportedException(expression.GetType().Name),
-    };
+        var rows = table.Rows.Values.Where(table.Policy ?? (_ => true));
+        return database.MayUnmask || table.Masked.Count == 0 ? rows : rows.Select(row => row.ToDictionary(
+            it => it.Key, it => !table.Masked.Contains(it.Key) ? it.Value : it.Value is long ? 0L : "xxxx"));
+    }
 
-    private bool Test(BooleanExpression condition, Values row) => condition switch
-    {
-        BooleanParenthesisExpression inner => Test(inner.Expression, row),
-        BooleanBinaryExpression { BinaryExpressionType: BooleanBinaryExpressionType.And } both =>
-            Test(both.FirstExpression, row) && Test(both.SecondExpression, row),
-        BooleanBinaryExpression either => Test(either.FirstExpression, row) || Test(either.SecondExpression, row),
-        BooleanIsNullExpression test => Value(test.Expression, row) is null != test.IsNot,
-        ExistsPredicate exists => Run((QuerySpecification)exists.Subquery.QueryExpression).Any(),
-        BooleanComparisonExpression test => Value(test.FirstExpression, row) is { } first
-            && (test.ComparisonType, Compare(first, Value(test.SecondExpression, row))) is
-            (BooleanComparisonType.Equals, 0) or (BooleanComparisonType.GreaterThan, > 0)
-            or (BooleanComparisonType.LessThan, < 0) or (BooleanComparisonType.GreaterThanOrEqualTo, >= 0)
-            or (BooleanComparisonType.LessThanOrEqualTo, <= 0),
-        _ => throw new NotSupportedException(condition.GetType().Name),
-    };
+    private object? Value(ScalarExpression expression, Values row) => Expressions.Value(expression, row);
+
+    private bool Test(BooleanExpression condition, Values row) => Expressions.Test(condition, row);
 
     /// <summary>Each answer must have as many columns as the query selects.</summary>
-    private List<object?[]> Catalog(string view, int columns, bool isOuterJoin)
+    private List<object?[]> Catalog(string view, IList<SelectElement> selected, bool isOuterJoin)
     {
         var tables = database.Tables.Values.Where(table => table.IsGranted);
         var instances = database.Instances.OrderBy(it => it.Table.Id);
         List<object?[]> rows = view switch
         {
-            "databases" => [[database.IsEnabled, false, "cdc_user", database.MayReadChanges, database.Name]],
+            "databases" =>
+            [[
+                database.IsEnabled, database.AllowsSnapshots, "cdc_user", database.MayReadChanges, database.Name, false,
+                database.IsAzureSql ? AzureSql : Enterprise, Latin, database.SeesPolicies,
+            ]],
+            "configurations" => [[database.TextLimit]],
             "tables" => [.. tables.Select(t => new object?[]
-                { t.Id, "dbo", t.Name, instances.Any(it => it.Table == t), t.Rows.Count, 8192, true })],
+            {
+                t.Id, "dbo", t.Name, instances.Any(it => it.Table == t), t.Rows.Count, 8192, true,
+                t.Columns.Count(column => column.Bytes == "-1" || column.Type == "text"),
+            })],
             "indexes" => [.. tables.Where(t => t.HasKey).Select(
-                t => new object?[] { t.Id, 1, t.Columns[0].Id, t.Columns[0].Name })],
+                t => new object?[] { t.Id, 1, t.Columns[0].Id, t.Columns[0].Name, false, 0 })],
             "columns" => [.. tables.SelectMany(t => t.Columns.Select(column => column.Name).Concat(t.Computed),
                 (t, column) => new object?[] { t.Id, column, t.Computed.Contains(column) })],
             "dm_cdc_log_scan_sessions" => [],
-            "change_tables" when columns == 2 => [.. instances.Select(it => new object?[] { it.Id, it.Start })],
+            "change_tables" when selected.Count == 2 => [.. instances.Select(it => new object?[] { it.Id, it.Start })],
             "change_tables" => [.. instances.Where(it => it.Table.IsGranted || isOuterJoin).Select(it => new object?[]
             {
                 it.Id, it.Start, it.Name, it.Table.Id, it.Table.IsGranted ? "dbo" : null,
                 it.Table.IsGranted ? it.Table.Name : null, it.Table.Version, 0, it.Table.CanSwitchPartitions,
+                database.MayUnmask, it.Table.Policy is not null && database.SeesPolicies ? 1 : 0,
             })],
             "captured_columns" => [.. instances.SelectMany(it => it.Columns.Select((c, index) => new object?[]
             {
-                it.Id, c.Name, c.Type, index + 1, it.Table.Columns.Contains(c) ? c.Name : null, c.Bytes,
-                c.Scale > 0 ? 27 : 0, c.Scale, index > 0, null, "Latin1_General_BIN2", c.Id,
+                it.Id, c.Name, TypeNameBy(selected[2], c.Type), index + 1, it.Table.Columns.Contains(c) ? c.Name : null,
+                c.Bytes, c.Digits.Precision, c.Digits.Scale, index > 0, null, "Latin1_General_BIN2", c.Id,
+                it.Table.Cyrillic.Contains(c.Name) ? Cyrillic : Latin, it.Table.Masked.Contains(c.Name), null,
             }))],
             "lsn_time_mapping" => database.Log is [var first, ..]
                 ? [[database.Log[^1], database.AgeSeconds, first, TimeOf(database.Log[^1])]] : [],
             _ => throw new NotSupportedException(view),
         };
-        Assert.All(rows, row => Assert.Equal(columns, row.Length));
+        Assert.All(rows, row => Assert.Equal(selected.Count, row.Length));
         return rows;
     }
 }

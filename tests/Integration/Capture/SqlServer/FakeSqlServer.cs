@@ -5,6 +5,7 @@ using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.SqlServer;
 using Millrace.Connect.SqlServer.Driver;
+using static Millrace.Integration.Sinks.Jdbc.SqlServerStandIn;
 
 namespace Millrace.Integration.Capture.SqlServer;
 
@@ -34,6 +35,9 @@ internal sealed class FakeSqlServer : TestSource
     /// <summary>Sees each batch before it runs, and may answer in its place.</summary>
     public Func<string, DriverResponse?> Intercept { get; set; } = _ => null;
 
+    /// <summary>Whether a result has waited for its reader with shared locks, which blocks writers.</summary>
+    public bool HasKeptLocks { get; private set; }
+
     public override IConnectorPlugin Plugin { get; }
 
     public override bool IsProcess => false;
@@ -45,6 +49,40 @@ internal sealed class FakeSqlServer : TestSource
         var script = (TSqlScript)new TSql130Parser(initialQuotedIdentifiers: true).Parse(text, out var errors);
         Assert.True(errors.Count == 0, $"{string.Join("; ", errors.Select(e => $"{e.Message} at {e.Offset}"))}\n{sql}");
         return script.Batches.Single().Statements;
+    }
+
+    /// <summary>Runs a finding's statements as an administrator.</summary>
+    public void Administer(string sql)
+    {
+        foreach (var statement in Parse(sql).Where(it => it is not (UseStatement or ReconfigureStatement)))
+        {
+            var words = Find<Identifier>(statement).ConvertAll(it => it.Value);
+            var values = Find<Literal>(statement).ConvertAll(it => it.Value);
+            switch (statement)
+            {
+                case GrantStatement when words is ["UNMASK", "cdc_user"]:
+                    Shop.MayUnmask = true;
+                    break;
+                case GrantStatement when words is ["VIEW", "DEFINITION", "cdc_user"]:
+                    Shop.SeesPolicies = true;
+                    break;
+                case AlterDatabaseSetStatement { Options: [{ OptionKind: DatabaseOptionKind.AllowSnapshotIsolation }] }:
+                    Shop.AllowsSnapshots = true;
+                    break;
+                case ExecuteStatement when words is ["sp_configure"] && !Shop.IsAzureSql:
+                    Assert.Equal(("max text repl size", 1), (values[0], Math.Abs(int.Parse(values[1]))));
+                    Shop.TextLimit = -1;
+                    break;
+                case ExecuteStatement when words is ["sys", "sp_cdc_enable_table", ..]:
+                    Shop.Enable(values[1]);
+                    break;
+                case ExecuteStatement when words[^1] == (Shop.IsAzureSql ? "sp_cdc_scan" : "sp_cdc_start_job"):
+                    Shop.AgeSeconds = 0;
+                    break;
+                default:
+                    throw new NotSupportedException(sql);
+            }
+        }
     }
 
     public override Dictionary<string, string> Properties(string name) => new()
@@ -117,6 +155,7 @@ internal sealed class FakeSqlServer : TestSource
         private readonly int _boot = server._boots;
         private Queue<string?[]> _rest = [];
         private List<string> _columns = [];
+        private bool _readsVersions;
 
         public Task<DriverResponse> SendAsync(DriverRequest request, CancellationToken cancellation) =>
             Task.Run(() => Respond(request), cancellation);
@@ -149,20 +188,29 @@ internal sealed class FakeSqlServer : TestSource
             }
 
             var count = request.IsPaged ? Math.Min(PageRows, _rest.Count) : _rest.Count;
-            return new DriverResponse([.. Enumerable.Range(0, count).Select(_ => _rest.Dequeue())])
+            var page = new DriverResponse([.. Enumerable.Range(0, count).Select(_ => _rest.Dequeue())])
             {
                 Columns = _columns,
                 HasMore = _rest.Count > 0,
             };
+            if (request.EndsAfterPage)
+                _rest = [];
+            if (_rest.Count > 0 && !_readsVersions)
+                server.HasKeptLocks = true;
+            return page;
         }
 
         private void Run(IList<TSqlStatement> statements)
         {
             _rest = [];
-            if (statements is not [UseStatement use, SelectStatement { QueryExpression: QuerySpecification query }])
+            if (statements.OfType<SetTransactionIsolationLevelStatement>().LastOrDefault() is { } isolation)
+                _readsVersions = isolation.Level == IsolationLevel.Snapshot;
+            if (statements.Where(it => it is not SetTransactionIsolationLevelStatement).ToList()
+                is not [UseStatement use, SelectStatement { QueryExpression: QuerySpecification query }])
                 return;
             var database = server.Databases.Single(
                 it => it.Key.Equals(use.DatabaseName.Value, StringComparison.OrdinalIgnoreCase)).Value;
+            Assert.True(database.AllowsSnapshots || !_readsVersions, "snapshot isolation is not allowed");
             _columns = FakeQueries.NamesOf(query);
             lock (database.Gate)
                 _rest = new(new FakeQueries(database).Run(query).Select(row => Array.ConvertAll(row, Text)));

@@ -315,7 +315,7 @@ public sealed class SqlServerSourceTests(Servers servers) : IAsyncDisposable
         var pages = 0;
         _server.Intercept = sql =>
         {
-            if (sql.Length > 0 || ++pages != 4)
+            if (!sql.Contains("FROM [dbo].[a]", StringComparison.Ordinal) || ++pages != 5)
                 return null;
             rig.UntilAsync(() => rig.Status.Topics.Sum(topic => topic.Committed) > 1000).Wait(Cancellation);
             return new DriverResponse(null, "The connection is broken", 0, IsLost: true);
@@ -355,7 +355,9 @@ public sealed class SqlServerSourceTests(Servers servers) : IAsyncDisposable
         await _server.CreateAsync("t");
         foreach (var id in Enumerable.Range(0, Count))
             Shop.Tables["t"].Rows[(long)id] = new() { ["id"] = (long)id, ["v"] = "" };
-        await using var rig = Rig("snapshot.max.threads=2", "snapshot.mode=initial_only");
+        Shop.AllowsSnapshots = true;
+        await using var rig =
+            Rig("snapshot.max.threads=2", "snapshot.mode=initial_only", "snapshot.isolation.mode=snapshot");
         var ranges = 0;
         _server.Intercept = sql =>
         {

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Microsoft.SqlServer.TransactSql.ScriptDom;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
 using Millrace.Connect.SqlServer.Catalog;
@@ -128,8 +129,10 @@ public sealed class SqlServerValueTests
     }
 
     [Fact]
-    public void SetupInTheDocsParses() => Assert.NotEmpty(
-        FakeSqlServer.Parse(Docs.Page.Read("cdc/sqlserver").Single(block => block.Language == "tsql").Text));
+    public void SetupInTheDocsParses() => Assert.Collection(
+        Docs.Page.Read("cdc/sqlserver").Where(block => block.Language == "tsql"),
+        own => Assert.NotEmpty(FakeSqlServer.Parse(own.Text)),
+        azure => Assert.Empty(FakeSqlServer.Parse(azure.Text).OfType<CreateLoginStatement>()));
 
     /// <summary>The real driver accepts the connection string, and starts TDS.</summary>
     [Fact]

@@ -1,14 +1,14 @@
 using Microsoft.SqlServer.TransactSql.ScriptDom;
 using Millrace.Connect.SqlServer.Driver;
+using Millrace.Integration.Capture.SqlServer;
 
 namespace Millrace.Integration.Sinks.Jdbc;
 
 /// <summary>
 /// Stands in for SQL Server. Microsoft's parser must accept every batch. From the syntax trees it keeps a catalog of
-/// the
-/// tables that are created, and the owner of the offsets. It runs no MERGE, takes no locks and converts no value.
+/// the tables that are created, and the owner of the offsets. It runs no MERGE, takes no locks and converts no value.
 /// </summary>
-internal sealed class SqlServerStandIn : ISqlServerDriver
+internal sealed class SqlServerStandIn
 {
     private readonly Dictionary<string, List<string?[]>> _catalog = [];
 
@@ -36,21 +36,39 @@ internal sealed class SqlServerStandIn : ISqlServerDriver
         return [.. finder.Found.OrderBy(found => found.StartOffset)];
     }
 
-    public Task<DriverResponse> SendAsync(DriverRequest request, CancellationToken cancellation)
+    /// <summary>The collation that COLLATE gives an expression. A conversion of text to text keeps it.</summary>
+    public static string? CollationOf(ScalarExpression expression) => expression switch
     {
-        lock (Batches)
-            return RespondAsync(request);
-    }
+        PrimaryExpression { Collation: { } own } => own.Value,
+        ParenthesisExpression inner => CollationOf(inner.Expression),
+        BinaryExpression sum => CollationOf(sum.FirstExpression) ?? CollationOf(sum.SecondExpression),
+        ConvertCall text when text.DataType.Name.BaseIdentifier.Value.EndsWith("char", StringComparison.Ordinal) =>
+            CollationOf(text.Parameter),
+        FunctionCall { FunctionName.Value: "RTRIM", Parameters: [var text] } => CollationOf(text),
+        _ => null,
+    };
 
-    private Task<DriverResponse> RespondAsync(DriverRequest request)
+    public ISqlServerDriver Connect() => new Session(this);
+
+    /// <summary>Makes a column of a table an identity column.</summary>
+    public void SetIdentity(string table, string column) => _catalog[table].Single(row => row[0] == column)[6] = "1";
+
+    private static bool HasCollationConflict(BooleanComparisonExpression test) =>
+        CollationOf(test.FirstExpression) is { } one && CollationOf(test.SecondExpression) is { } other && one != other;
+
+    private DriverResponse Respond(DriverRequest request, Session session)
     {
+        if (request.BeginsTransaction)
+            Batches.Add("BEGIN TRANSACTION");
         if (request.Table is { } stage)
         {
+            if (session.HasUnknownTransaction)
+                return new DriverResponse(null, "Unexpected existing transaction.");
             Assert.All(request.Rows!, row => Assert.Equal(_catalog[stage].Count, row.Length));
             Staged[stage] = request.Rows!;
         }
         if (request.Sql is not { } sql)
-            return Task.FromResult(new DriverResponse());
+            return new DriverResponse();
         using var text = new StringReader(sql);
         var script = (TSqlScript)new TSql130Parser(initialQuotedIdentifiers: true).Parse(text, out var errors);
         Assert.True(errors.Count == 0, $"{string.Join("; ", errors.Select(e => $"{e.Message} at {e.Offset}"))}\n{sql}");
@@ -60,15 +78,14 @@ internal sealed class SqlServerStandIn : ISqlServerDriver
         if (statements[0] is BeginTransactionStatement && NextFailure is { } failure)
         {
             NextFailure = null;
-            return Task.FromResult(failure);
+            return failure;
         }
-        return Task.FromResult(new DriverResponse([.. statements.SelectMany(Run)]));
+        if (Find<BooleanComparisonExpression>(script).Exists(HasCollationConflict))
+            return new DriverResponse(null, "Cannot resolve the collation conflict in the equal to operation.", 468);
+        if (Find<TransactionStatement>(script).FindLast(it => it.Name is null) is { } last)
+            session.HasUnknownTransaction = last is BeginTransactionStatement;
+        return new DriverResponse([.. statements.SelectMany(Run)]);
     }
-
-    /// <summary>Makes a column of a table an identity column.</summary>
-    public void SetIdentity(string table, string column) => _catalog[table].Single(row => row[0] == column)[6] = "1";
-
-    public ValueTask DisposeAsync() => default;
 
     private List<string?[]> Run(TSqlStatement statement)
     {
@@ -84,8 +101,10 @@ internal sealed class SqlServerStandIn : ISqlServerDriver
                 _catalog[alter.SchemaObjectName.BaseIdentifier.Value].AddRange(
                     alter.Definition.ColumnDefinitions.Select(Describe));
                 break;
-            case SelectStatement when table == "columns":
-                return _catalog.GetValueOrDefault(literals[0][1..^1].Replace("]]", "]", StringComparison.Ordinal), []);
+            case SelectStatement { QueryExpression: QuerySpecification query } when table == "columns":
+                return _catalog.GetValueOrDefault(literals[0][1..^1].Replace("]]", "]", StringComparison.Ordinal), [])
+                    .ConvertAll<string?[]>(
+                        row => [row[0], FakeExpressions.TypeNameBy(query.SelectElements[1], row[1]!), .. row[2..]]);
             case UpdateStatement when table == "millrace_sink_offsets"
                 && literals[0].StartsWith("millrace-", StringComparison.Ordinal):
                 foreach (var (topic, partition) in PartitionsOf(statement))
@@ -139,6 +158,20 @@ internal sealed class SqlServerStandIn : ISqlServerDriver
             $"{sizes.FirstOrDefault()}", $"{sizes.LastOrDefault()}", "0", "0",
             type == "nvarchar" ? column.Collation?.Value ?? "SQL_Latin1_General_CP1_CI_AS" : null,
         ];
+    }
+
+    private sealed class Session(SqlServerStandIn server) : ISqlServerDriver
+    {
+        /// <summary>Whether a statement has begun a transaction, in which the driver refuses a bulk copy.</summary>
+        public bool HasUnknownTransaction { get; set; }
+
+        public Task<DriverResponse> SendAsync(DriverRequest request, CancellationToken cancellation)
+        {
+            lock (server.Batches)
+                return Task.FromResult(server.Respond(request, this));
+        }
+
+        public ValueTask DisposeAsync() => default;
     }
 
     private sealed class Finder<T> : TSqlFragmentVisitor where T : TSqlFragment

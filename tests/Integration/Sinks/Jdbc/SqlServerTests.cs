@@ -52,6 +52,31 @@ public sealed class SqlServerTests
         Assert.Equal(["table_without_key"], (await rig.PreflightAsync()).Select(finding => finding.Name));
     }
 
+    [Theory]
+    [InlineData("upsert")]
+    [InlineData("update")]
+    public async Task AnExistingTextKeyOfAnyCollationIsMerged(string mode)
+    {
+        await using var rig = Rig($"insert.mode={mode}");
+        await CreateAsync(rig, "id nvarchar(20) COLLATE Latin1_General_CI_AS, n bigint");
+
+        await rig.WriteAsync(rig.Record("a", """{"id":"a","n":1}"""), rig.Record("b", null));
+
+        Assert.Equal(2, _server.Statements.OfType<MergeStatement>().Count());
+    }
+
+    [Fact]
+    public async Task AnExistingVectorColumnTakesAnArray()
+    {
+        await using var rig = Rig();
+        await CreateAsync(rig, "id bigint, v vector(2)");
+
+        await rig.WriteAsync(rig.Record(1, """{"id":1,"v":[0.5,-1.25]}"""));
+
+        Assert.Equal("[0.5,-1.25]", Assert.Single(_server.Staged["#millrace0"])[1]);
+        Assert.DoesNotContain("varbinary", _server.Batches[^1], StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task ADeleteThatCascadesToRowsOfTheSourceIsWrong()
     {
@@ -142,12 +167,18 @@ public sealed class SqlServerTests
         await Assert.ThrowsAsync<SinkUnavailableException>(() => opening);
     }
 
+    private async Task CreateAsync(JdbcRig rig, string columns)
+    {
+        await using var session = _server.Connect();
+        await session.SendAsync(new DriverRequest(Sql: $"CREATE TABLE {rig.Table} ({columns})"), Cancellation);
+    }
+
     private JdbcRig Rig(params string[] properties)
     {
         var rig = new JdbcRig("jdbc:sqlserver://127.0.0.1;databaseName=shop", "sa", properties);
         rig.Connect = async () =>
         {
-            var database = new SqlServerDatabase(new JdbcSettings(rig.Config, JdbcFlavor.Debezium), _server);
+            var database = new SqlServerDatabase(new JdbcSettings(rig.Config, JdbcFlavor.Debezium), _server.Connect());
             await database.OpenAsync(Cancellation);
             return database;
         };
