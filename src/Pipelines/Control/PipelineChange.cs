@@ -269,6 +269,12 @@ internal sealed partial class PipelineChange(
     /// <summary>Returns whether the rules or the casts change.</summary>
     private async Task<bool> TakeRulesAsync(ConnectorDraft capture)
     {
+        // A definition of release 0.6.0 lacks the qualifier, without which no pseudonym would find its column.
+        if (_source.NamesDatabase && _wanted is not { Pseudonym: [], AllowColumns: [] })
+        {
+            var database = _source.DatabaseOf(capture.Resolve());
+            _wanted = _wanted with { Source = _wanted.Source with { Qualifier = database } };
+        }
         var (options, before) = (new RuleOptions(request), _wanted.Rules);
         if (!options.IsEmpty && !(IsRepeated && options.AreMetBy(before.Values)))
         {

@@ -128,15 +128,15 @@ internal sealed class PseudonymPlan(
         var selection = new TableSelection(capture);
         var (before, after) = (_before.Options, _after.Options);
         var hidden = before.Mask.Concat(before.ExcludeColumns).Select(PseudonymRules.PatternOf).ToList();
-        var columns = tables.SelectMany(table => table.Columns, (table, column) => (table.Listed, column.Name));
+        var columns = tables.SelectMany(table => table.Columns, (table, column) => (Table: table, column.Name));
         foreach (var locked in before.Lock.Union(after.Lock))
         {
             var pattern = PseudonymRules.PatternOf(locked);
-            foreach (var (table, column) in columns.Where(it => pattern.IsMatch($"{it.Listed}.{it.Name}")))
+            foreach (var (own, column) in columns.Where(it => pattern.IsMatch($"{it.Table.Listed}.{it.Name}")))
             {
-                if (selection.Masks(table, column) || selection.Omits(table, column))
+                if (selection.Masks(own.Listed, column) || selection.Omits(own.Listed, column))
                     continue;
-                var name = $"{table}.{column}";
+                var (table, name) = (own.Names.FullName, $"{own.Listed}.{column}");
                 var losesRule = hidden.Exists(it => it.IsMatch(name))
                     || (_before.Hides(table, column) && Changes(table, column));
                 if (losesRule && before.Lock.Contains(locked))

@@ -15,9 +15,13 @@ internal sealed record KnownDatabase(string Address)
     /// <summary>The same under any address; null if the product has none, or has not said it.</summary>
     public string? Identity { get; init; }
 
+    /// <summary>The database's name, if that precedes the schemas in the full names of a source's tables.</summary>
+    public string? Qualifier { get; init; }
+
     public static KnownDatabase Of(DatabaseUrl url) => new($"{url}")
     {
         User = url.User,
+        Qualifier = url.Scheme is SourceScheme { NamesDatabase: true } ? url.Database : null,
         Parameters = Secrets.Hide(url.Query.GroupBy(it => it.Key).ToDictionary(it => it.Key, it => it.Last().Value)),
     };
 

@@ -11,11 +11,19 @@ internal sealed record TableDefinition(
     [JsonIgnore]
     public string FullName => $"{Schema}.{Name}";
 
+    /// <summary>SQL Server: the database, with which <see cref="Schema"/> begins. No migration carries it.</summary>
+    [JsonIgnore]
+    public string? Database { get; init; }
+
+    /// <summary>The name that options match, which lacks the <see cref="Database"/>.</summary>
+    [JsonIgnore]
+    public string ListedName => Database is null ? FullName : FullName[(Database.Length + 1)..];
+
     /// <summary>The key's columns by their ids, which a rename keeps.</summary>
     [JsonIgnore]
     public IEnumerable<int> KeyIds => Key.Select(name => Find(name)?.Id ?? 0);
 
-    /// <summary>PostgreSQL: its OID. Definitions with the same id have the same ids for their columns.</summary>
+    /// <summary>Its OID or object ID. Definitions with the same id have the same ids for their columns.</summary>
     public string? Id { get; init; }
 
     /// <summary>PostgreSQL: the extension that creates the table; null for a user's table.</summary>

@@ -41,7 +41,8 @@ internal static class NewColumns
         }
         return wanted with { DecidedColumns = decided };
 
-        bool IsIncluded(string table, string column) => patterns.Exists(it => it.IsMatch($"{table}.{column}"));
+        bool IsIncluded(string table, string column) =>
+            patterns.Exists(it => it.IsMatch(rules.ListedNameOf(table, column)));
     }
 
     /// <summary>The warnings about a table as the capture publishes it.</summary>
@@ -51,10 +52,11 @@ internal static class NewColumns
         if (rules.Decided?.ContainsKey(name) == false && rules.HidesAny(table))
             yield return Warning(NotWithheld,
                 $"table {name} has got its pseudonyms after the last command, so a new column of it would be published",
-                "to withhold its future columns, run " + Publish(pipeline, $"{CommandOption.PatternOf(name)}.*"));
+                "to withhold its future columns, run "
+                + Publish(pipeline, $"{CommandOption.PatternOf(table.ListedName)}.*"));
         foreach (var column in table.Columns.Where(it => rules.Withholds(name, it.Name)))
         {
-            var pattern = CommandOption.PatternOf($"{name}.{column.Name}");
+            var pattern = CommandOption.PatternOf(rules.ListedNameOf(name, column.Name));
             var fix = "to publish it, run " + Publish(pipeline, pattern);
             if (column.Generated is null && PseudonymLimits.MethodFor(table, column) is { } method)
                 fix += ". To give it a pseudonym, run " + Remedy.Alter(pipeline, "--pseudonym", $"{pattern}:{method}");
@@ -74,12 +76,13 @@ internal static class NewColumns
     {
         foreach (var column in rules.Decided is null ? [] : table.Columns)
         {
-            var (name, isWithheld) = ($"{table.FullName}.{column.Name}", rules.Withholds(table.FullName, column.Name));
+            var name = rules.ListedNameOf(table.FullName, column.Name);
+            var isWithheld = rules.Withholds(table.FullName, column.Name);
             if (isWithheld && table.Key.Contains(column.Name))
                 yield return Stop($"the new column {name} is withheld, but the table's key needs it", name);
             if (old?.Find(column.Id)?.Name is not { } former)
                 continue;
-            var oldName = $"{old.FullName}.{former}";
+            var oldName = rules.ListedNameOf(old.FullName, former);
             if (isWithheld && rules.RuleOf(old.FullName, former) is { } rule)
                 yield return new(Withheld, $"the hidden column {oldName} has become {name}, which has no rule",
                     "run " + Remedy.Alter(pipeline, "--pseudonym", $"{CommandOption.PatternOf(name)}:{rule.Action}"));

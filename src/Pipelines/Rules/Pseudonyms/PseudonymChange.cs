@@ -37,6 +37,7 @@ internal sealed class PseudonymChange(
         var before = new PseudonymRules(new PipelineRequest { Pseudonym = old.Rules, AllowColumns = old.Allowed })
         {
             Decided = old.Decided,
+            Qualifier = rules.Qualifier,
         };
         var present = (await source.DescribeAsync(cancellation)).Select(it => it.Creation?.Table)
             .OfType<TableDefinition>().ToList();

@@ -62,7 +62,7 @@ internal sealed class PseudonymGuard(PseudonymRules rules, string pipeline)
             return new TableRefusedException(table.FullName, problem)
             {
                 Remedy = $"{PseudonymLimits.Fix}. For the last, run "
-                    + Remedy.Alter(pipeline, "--exclude", CommandOption.PatternOf(table.FullName)),
+                    + Remedy.Alter(pipeline, "--exclude", CommandOption.PatternOf(table.ListedName)),
             };
         Known.RemoveAll(it => it.Id == table.Id);
 

@@ -26,6 +26,9 @@ internal sealed class PseudonymRules(PipelineOptions options)
     public IReadOnlyDictionary<string, string[]>? Decided { get; init; } =
         (options as PipelineDefinition)?.DecidedColumns;
 
+    /// <inheritdoc cref="KnownDatabase.Qualifier"/>
+    public string? Qualifier { get; init; } = (options as PipelineDefinition)?.Source.Qualifier;
+
     public bool IsEmpty => _rules.Count + _allowed.Count == 0;
 
     /// <summary>Items for <see cref="TargetState.Hidden"/>.</summary>
@@ -67,6 +70,11 @@ internal sealed class PseudonymRules(PipelineOptions options)
         ? Excludes(table.FullName, column.Name)
         : Hides(table.FullName, column.Name) || IsDerived(table, column);
 
+    /// <summary>The name of a column that the patterns match.</summary>
+    public string ListedNameOf(string table, string column) =>
+        Qualifier is not null && table.StartsWith($"{Qualifier}.", StringComparison.OrdinalIgnoreCase)
+            ? $"{table[(Qualifier.Length + 1)..]}.{column}" : $"{table}.{column}";
+
     private (PseudonymRule[] Rules, bool IsAllowed) Find(string table, string column)
     {
         var name = $"{table}.{column}";
@@ -74,9 +82,10 @@ internal sealed class PseudonymRules(PipelineOptions options)
             return known;
         if (_byName.Count >= MaxNames)
             _byName.Clear();
-        var rules = _rules.Where(it => it.Pattern.IsMatch(name)).Select(it => it.Rule).DistinctBy(it => it.Action);
+        var listed = ListedNameOf(table, column);
+        var rules = _rules.Where(it => it.Pattern.IsMatch(listed)).Select(it => it.Rule).DistinctBy(it => it.Action);
         var isAllowed = Decided?.GetValueOrDefault(table)?.Contains(column)
-            ?? (_allowed is [] || _allowed.Exists(it => it.IsMatch(name)));
+            ?? (_allowed is [] || _allowed.Exists(it => it.IsMatch(listed)));
         return _byName[name] = (rules.ToArray(), isAllowed);
     }
 }
