@@ -95,7 +95,8 @@ public sealed partial class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory,
     {
         await using var database = await ConnectAsync(pass.Config, cancellation);
         await using var source = pass.NewScanner();
-        return await new ChecksumVerification(database, source, pass).RunAsync(tables, cancellation);
+        return await new ChecksumVerification(database, source, pass)
+            .RunAsync([.. tables.Select(table => table.WithoutOutline())], cancellation);
     }
 
     bool IChecksumTarget.HasChecksums(ConnectorConfig config) =>
@@ -109,6 +110,7 @@ public sealed partial class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory,
         CancellationToken cancellation)
     {
         await using var database = await ConnectAsync(sink, cancellation);
+        tables = RowTables.Of(database, tables);
         var others = new OtherOwners(database, sink, isOfOwnSource);
         await others.ReadAsync(cancellation);
         var refusal = new SchemaPlan();
@@ -141,7 +143,8 @@ public sealed partial class JdbcSink(JdbcFlavor flavor) : ISink, ITargetFactory,
 
     async Task<ICutoverSession> ICutoverTarget.OpenCutoverAsync(
         CutoverContext context, CancellationToken cancellation) =>
-        new JdbcCutover(await ConnectAsync(context.Target.Config, cancellation), context);
+        new JdbcCutover(await ConnectAsync(context.Target.Config, cancellation),
+            context with { Tables = [.. context.Tables.Select(table => table.WithoutOutline())] });
 
     async Task<List<Finding>> ICastTarget.CheckCastsAsync(
         ConnectorConfig sink, CastSurvey survey, CancellationToken cancellation)

@@ -57,5 +57,6 @@ internal static class JdbcLimits
         Swap = "one transaction",
         Alters = Alterations.OfColumns,
         MaxTimeDigits = 6,
+        IsRelational = true,
     };
 }

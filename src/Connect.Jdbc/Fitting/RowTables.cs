@@ -1,4 +1,5 @@
 using Millrace.Connect.Copying;
+using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Schemas.Data;
@@ -9,6 +10,17 @@ namespace Millrace.Connect.Jdbc.Fitting;
 /// <summary>The difference for a table that gets only columns and a key, from the schema of its rows. Pure.</summary>
 internal static class RowTables
 {
+    /// <summary>
+    /// Returns the tables without their outlines, whose types no target has. A shared table is fitted by a definition,
+    /// and so gets one with the types that the target gives its rows.
+    /// </summary>
+    public static List<DescribedTable> Of(Database database, IEnumerable<DescribedTable> tables) =>
+    [
+        .. tables.Select(table => table is { Creation: { IsOutline: true } outline, Row: { } row }
+            && database.Settings.SharesTables
+                ? table with { Creation = InTypesOf(database.Dialect, outline.Table, row) } : table.WithoutOutline()),
+    ];
+
     /// <summary>A source without definitions counts as having the target's types.</summary>
     public static TableDefinition SourceOf(Database database, DescribedTable table, Schema row)
     {
@@ -27,5 +39,15 @@ internal static class RowTables
         var columns = former.Columns.Where(column => former.Key.Contains(column.Name)
             || (present.Contains(database.Folded(column.Name)) && (drops || source.Find(column.Id) is not null)));
         return new(database.Dialect.Product, existing is null ? null : former with { Columns = [.. columns] }, source);
+    }
+
+    private static Migration InTypesOf(SqlDialect dialect, TableDefinition outline, Schema row)
+    {
+        var columns =
+            from field in row.Fields ?? []
+            join column in outline.Columns on field.Name equals column.Name
+            let type = dialect.TypeOf(new RecordField(field.Name, field.Schema, _ => default))
+            select column with { Type = Conversions.Normalized(type, dialect), BaseType = null };
+        return new(dialect.Product, Before: null, outline with { Columns = [.. columns] });
     }
 }

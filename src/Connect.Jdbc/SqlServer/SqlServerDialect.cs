@@ -141,7 +141,8 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
 
     /// <summary>The server cannot compare vectors exactly, so a copy writes them again.</summary>
     protected override string SamePrinted(Column column, string one, string other) =>
-        column.Kind == LogicalKind.Vector ? "1 = 0" : $"{one} + N'.' = ({other} + N'.') COLLATE Latin1_General_100_BIN2";
+        column.Kind == LogicalKind.Vector ? "1 = 0"
+        : $"{one} + N'.' = ({other} + N'.') COLLATE Latin1_General_100_BIN2";
 
     public override string DropNotNull(TableName table, Column column) =>
         $"ALTER TABLE {Quote(table)} ALTER COLUMN {Quote(column.Name)} {column.Declared} NULL";

@@ -1,3 +1,4 @@
+using Millrace.Connect.Jdbc.Fitting;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
@@ -96,6 +97,7 @@ internal sealed class JdbcTarget(TargetSessions sessions, TargetWriter target) :
 
     public async Task<ITableCopy> BeginCopyAsync(CopyOrder order, CancellationToken cancellation)
     {
+        order = order with { Tables = RowTables.Of(target.Database, order.Tables) };
         var copy = new JdbcCopy(sessions, target, _objects, order);
         await sessions.RunAsync(copy.PrepareAsync, cancellation);
         return copy;

@@ -118,4 +118,7 @@ internal sealed record DescribedTable(ViewTable Table, Schema? Row, IReadOnlyLis
 
     /// <summary>Whether a target's rules have changed it, so that no query of the source gives its rows.</summary>
     public bool HasPseudonyms { get; init; }
+
+    /// <summary>The table for code that runs a definition's types or SQL.</summary>
+    public DescribedTable WithoutOutline() => Creation is { IsOutline: true } ? this with { Creation = null } : this;
 }

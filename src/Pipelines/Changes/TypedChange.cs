@@ -37,7 +37,7 @@ internal sealed record TypedChange(JournalTable Table, ChangeOperation Operation
     /// <summary>Since the Unix epoch; 0 if it is not known.</summary>
     public long CommitMicros { get; init; }
 
-    /// <summary>Whether the source gives only whole seconds, which cannot tell transactions apart.</summary>
+    /// <summary>Whether the source's time is too coarse to tell transactions apart.</summary>
     public bool HasCoarseTime { get; init; }
 
     /// <summary>Whether a transform has left a key that is no struct, or a value that is no envelope of rows.</summary>

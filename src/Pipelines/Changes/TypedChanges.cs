@@ -57,8 +57,9 @@ internal sealed class TypedChanges
             Offset = entry.Offset,
             CommitMicros = commitMicros,
 
-            // A binlog without commit times has whole seconds.
-            HasCoarseTime = commitMicros % TimeSpan.MicrosecondsPerSecond == 0 && parts.Source?["file"].IsNull == false,
+            // A binlog without commit times has whole seconds, and change tables have local times in steps of 3 ms.
+            HasCoarseTime = parts.Source?.Schema.IndexOf("change_lsn") >= 0
+                || (commitMicros % TimeSpan.MicrosecondsPerSecond == 0 && parts.Source?["file"].IsNull == false),
             HasOtherForm = (row is null && !value.IsNull) || key is { IsNull: false, Struct: null },
             IsUnfit = HeaderOf(headers, UnfitHeader) is not null,
             Origin = new ChangeOrigin(entry, key.Struct, value.Struct),

@@ -27,7 +27,7 @@ internal sealed record SurveyedTable(DescribedTable Whole, DescribedTable Publis
         get
         {
             var fields = (Whole.Row?.Fields ?? []).ToDictionary(it => it.Name, it => it.Schema);
-            var defined = (Whole.Creation?.Table.Columns ?? []).ToDictionary(it => it.Name);
+            var defined = (Whole.WithoutOutline().Creation?.Table.Columns ?? []).ToDictionary(it => it.Name);
             return fields.Keys.Union(defined.Keys).Union(Whole.Table.Uncaptured).Select(name =>
                 new SurveyedColumn(name, fields.GetValueOrDefault(name), defined.GetValueOrDefault(name))
                 {

@@ -121,13 +121,14 @@ internal sealed class RuleOptions(PipelineRequest request)
     private static ConnectorException TooMany() =>
         new($"at most {MaxRules} tables can have a row filter or a name", "divide them among several pipelines");
 
-    private static bool Matches(string name, JournalTable table) => name == table.FullName
-        || TableSelection.PatternOf(name, TableSelection.TableParts).IsMatch($"{table.Schema}.{table.Name}");
+    private static bool Matches(string name, JournalTable table) =>
+        name == table.FullName || TableSelection.Selects(name, table);
 
     private static JournalTable Find(string name, List<JournalTable> tables)
     {
         var pattern = TableSelection.PatternOf(name, TableSelection.TableParts);
-        var found = tables.FindAll(table => pattern.IsMatch($"{table.Schema}.{table.Name}"));
+        var found = tables.FindAll(table => pattern.IsMatch($"{table.Schema}.{table.Name}")) is [_, ..] whole ? whole
+            : tables.FindAll(table => Matches(name, table));
         return tables.Find(table => table.FullName == name) ?? (found is [var only] ? only
             : throw new ConnectorException(
                 $"'{name}' matches {(found is [] ? "none" : "several")} of the copied tables",

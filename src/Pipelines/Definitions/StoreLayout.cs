@@ -32,8 +32,7 @@ internal sealed partial record StoreLayout(IReadOnlyList<LayoutTerm> Order, IRea
     public static string KeptIn(string table) =>
         $"the target has table {table} already, which keeps its order and partitions";
 
-    public static bool Selects(string item, JournalTable table) =>
-        TableSelection.PatternOf(Parse(item).Table, TableSelection.TableParts).IsMatch($"{table.Schema}.{table.Name}");
+    public static bool Selects(string item, JournalTable table) => TableSelection.Selects(Parse(item).Table, table);
 
     /// <summary>A given item replaces the stored one of its table. One without columns removes that.</summary>
     public static List<string> Merge(IReadOnlyList<string> stored, IReadOnlyList<string> given) =>

@@ -249,6 +249,8 @@ internal sealed record TargetProperties(SourceScheme Source, TargetScheme Target
             ["transforms.name.regex"] = prefix + (Source.NamesDatabase ? @"\.[^.]+" : "") + @"\.([^.]+)\.(.+)",
             [RoutedName] = RoutedNameOf(url, hasSchemas),
         };
+        if (Tenancy.TargetSchema is { } schema)
+            properties[TableFormat] = schema + ".${topic}";
         if (flattening is not null)
             properties["transforms.row.type"] = Target.HasDefinitions ? nameof(DocumentToRow) : flattening;
         return properties;

@@ -62,6 +62,9 @@ public abstract class SourceScheme(string name) : UrlScheme(name)
     /// <summary>Whether the names of tables and topics have the database before the schema.</summary>
     internal virtual bool NamesDatabase => false;
 
+    /// <summary>Whether its copies have definitions, if only as a <see cref="Migration.IsOutline"/>.</summary>
+    internal virtual bool DescribesColumns => HasDefinitions;
+
     /// <summary>The transform that turns documents into rows; null for a source of rows.</summary>
     internal virtual string? Flattening => null;
 

@@ -29,7 +29,7 @@ internal static class TableCaveats
     /// <summary>It ends when a comparison shows the table equal, and is a wrong result if none can run.</summary>
     public static Finding OfOverlap(string pipeline, string table) => new(Overlap,
         $"the copy began under writes and without a lock, so {table}, which has no key, may have a row twice",
-        "grant LOCK TABLES to the source's user, and run " + Remedy.Repair(pipeline))
+        "grant LOCK TABLES to the source's user, or pause the table's writers, and run " + Remedy.Repair(pipeline))
     {
         Severity = Severity.Hint,
         Table = table,

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
 
 namespace Millrace.Pipelines.Products;
 
@@ -98,6 +99,11 @@ public sealed partial class TableSelection(IReadOnlyDictionary<string, string> s
 
     internal static UserPattern PatternOf(string name, int parts) =>
         new(name, Expression(name, parts), isForNames: true);
+
+    /// <summary>Whether an option's name selects a table. A database may precede the table's schema.</summary>
+    internal static bool Selects(string name, JournalTable table) => PatternOf(name, TableParts) is var pattern
+        && (pattern.IsMatch($"{table.Schema}.{table.Name}")
+            || pattern.IsMatch($"{table.Schema.Split('.')[^1]}.{table.Name}"));
 
     internal static string Expression(string name, int parts)
     {

@@ -33,6 +33,9 @@ internal sealed record TargetLimits(string Product)
     /// <summary>Whether it derives its columns from the types of its events, and not from definitions.</summary>
     public bool DerivesColumns { get; init; }
 
+    /// <summary>Whether it runs SQL, and so derives its columns only where it gets no whole definitions.</summary>
+    public bool IsRelational { get; init; }
+
     /// <summary>Whether its reader finds rows by any columns.</summary>
     public bool FindsRows { get; init; }
 
@@ -86,6 +89,10 @@ internal sealed record TargetLimits(string Product)
     public int? MaxValueBytes { get; init; }
 
     public int? MaxRowBytes { get; init; }
+
+    /// <summary>Whether a source's rows are cast before they reach it, and their types decide its columns.</summary>
+    public bool DerivesColumnsOf(SourceScheme source) =>
+        DerivesColumns || (IsRelational && source is { DescribesColumns: true, HasDefinitions: false });
 
     /// <summary>Names the values of a type that it cannot hold.</summary>
     public IEnumerable<string> UnheldOf(DataType type, bool isKey)

@@ -149,7 +149,7 @@ internal sealed class MigrationRules(TargetContext context, TableOwners owners, 
             firstNames[name] = firstNames.GetValueOrDefault(before, before);
             await Drops.TakeAsync(new(name, firstNames[name]), migration, cancellation);
         }
-        var copied = order.Tables.Select(it => it.Creation?.After).OfType<TableDefinition>().ToList();
+        var copied = order.Tables.Select(it => it.WithoutOutline().Creation?.After).OfType<TableDefinition>().ToList();
         foreach (var table in copied.Where(it => !unwritten.Contains(it.FullName)))
             await Drops.TakeUnannouncedAsync(table, order, cancellation);
         var renamed = order.Missed.Where(it => it.RenamesTable).Select(it => it.Before?.FullName).OfType<string>();

@@ -102,7 +102,7 @@ internal sealed class TableRecords(ISink sink, ConnectorConfig config, TargetCon
     public SinkTable Describe(JournalTable table) => new(RoutedTopicOf(table), new TopicPartition(table.Topic, 0));
 
     public SinkTable Describe(DescribedTable table) =>
-        Describe(table.Table.Names, table.Row, table.Key, table.Creation?.After);
+        Describe(table.Table.Names, table.Row, table.Key, table.WithoutOutline().Creation?.After);
 
     /// <param name="migration">The migration's event, which has the schema of the rows after it.</param>
     public SinkTable Describe(JournalTable table, TableDefinition definition, ReadRecord migration)

@@ -93,7 +93,7 @@ internal sealed class UsersRows(ISink sink, TargetContext context, RowCounter co
         var stored = await count(place, cancellation);
         if (stored is null or 0)
             return stored;
-        if (table.Creation?.After is not { } definition || context.Source?.Filters is not { } dialect)
+        if (table.WithoutOutline().Creation?.After is not { } definition || context.Source?.Filters is not { } dialect)
             return null;
         if (await ShortfallAsync(place.Names, order, cancellation) is not { } shortfall)
             return 0; // The source's truncate removes all rows.

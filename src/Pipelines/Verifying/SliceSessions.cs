@@ -40,8 +40,8 @@ internal sealed class SliceSessions(VerificationPass pass, IReadOnlyList<string>
 
     /// <summary>Checksums know nothing of a mode, or of a transform that changes values.</summary>
     private IChecksumTarget? ChecksumsOf(DescribedTable table) =>
-        pass.Sink is IChecksumTarget target && table.Creation is not null && target.HasChecksums(pass.Config)
-        && pass.Plan.Of(table).AllowsChecksums
+        pass.Sink is IChecksumTarget target && table.Creation is { IsOutline: false }
+        && target.HasChecksums(pass.Config) && pass.Plan.Of(table).AllowsChecksums
         && SinkPipeline.OnlyRoutes(pass.Config) && SinkPipeline.OnlyRoutes(pass.Capture) ? target : null;
 
     private ValueTask CloseReaderAsync()

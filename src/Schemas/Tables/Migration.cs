@@ -8,7 +8,7 @@ namespace Millrace.Schemas.Tables;
 /// A change of one table's definition. It travels in a header of an event without rows in the table's own topic, so it
 /// is ordered with the table's rows, and through its transaction with those of other tables. Immutable.
 /// </summary>
-/// <param name="Product">PostgreSQL, MySQL or MariaDB.</param>
+/// <param name="Product">PostgreSQL, MySQL or MariaDB; SQL Server only in an outline.</param>
 /// <param name="Before">Null if the table is created.</param>
 /// <param name="After">Null if it is dropped.</param>
 internal sealed partial record Migration(string Product, TableDefinition? Before, TableDefinition? After)
@@ -59,6 +59,13 @@ internal sealed partial record Migration(string Product, TableDefinition? Before
 
     [JsonIgnore]
     public TableDefinition Table => After ?? Before!;
+
+    /// <summary>
+    /// Whether it has only columns and a key, for a pipeline's rules. No migration follows it, and a target derives its
+    /// table from the schema of the rows.
+    /// </summary>
+    [JsonIgnore]
+    public bool IsOutline => Product == "SQL Server";
 
     [JsonIgnore]
     public Alterations Changes => MigrationDifference.Of(this);
@@ -154,7 +161,7 @@ internal sealed partial record Migration(string Product, TableDefinition? Before
     public bool MayMissChanges => Product is "MySQL" or "MariaDB"
         ? Table.Engine is not null || Table.AllParts.Concat(Table.LeftOut ?? [])
             .Select(part => part.Parent?.Actions).Append(Statement).Any(sql => CascadingAction().IsMatch(sql ?? ""))
-        : Table.IsUnlogged;
+        : IsOutline || Table.IsUnlogged;
 
     /// <summary>Whether old rows change in a way that a database of another product cannot derive.</summary>
     [JsonIgnore]

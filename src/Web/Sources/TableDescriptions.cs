@@ -28,7 +28,8 @@ internal sealed class TableDescriptions(DatabaseFacts facts)
                 [MongoDocuments.IdField]);
         var earlier = missed.Where(it => it.Table.FullName == names.FullName).Aggregate(stored?.Columns ?? [], KeptBy);
         var plain = Of(names, row, table.Key);
-        return table.Creation is { Table: var definition } ? Defined(plain, definition, earlier) : plain;
+        return table.Creation is { IsOutline: false, Table: var definition }
+            ? Defined(plain, definition, earlier) : plain;
     }
 
     /// <summary>Returns null if the stored rows do not become the new ones by renaming, dropping and adding constants.

@@ -37,6 +37,6 @@ internal sealed class PlannedView(CopyOrder order, Func<JournalTable, TablePlan>
             : throw new InvalidOperationException($"the raw rows of {table.Names.FullName} would escape its rules");
 
     private string? Narrowed(ViewTable table, string? condition) =>
-        order.Filters.TryGetValue(table.Names.FullName, out var filter) ? $"({condition ?? "TRUE"}) AND {filter}"
-        : condition;
+        order.Filters.TryGetValue(table.Names.FullName, out var filter)
+            ? (condition is null ? filter : $"({condition}) AND {filter}") : condition;
 }

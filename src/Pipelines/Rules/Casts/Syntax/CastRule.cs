@@ -37,6 +37,6 @@ internal sealed record CastRule(string Text)
         Type == earlier.Type && string.Equals(Column, earlier.Column, StringComparison.OrdinalIgnoreCase);
 
     public bool Selects(TableDefinition table, ColumnDefinition column) => Type is null
-        ? Pattern.IsMatch($"{table.FullName}.{column.Name}")
+        ? Pattern.IsMatch($"{table.ListedName}.{column.Name}")
         : Type.Includes(column.Type) || (column.BaseType is { } underlying && Type.Includes(underlying));
 }

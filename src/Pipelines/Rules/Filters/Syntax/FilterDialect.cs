@@ -1,6 +1,7 @@
 using System.Globalization;
 using Millrace.Connect.Copying;
 using Millrace.Connect.Journal;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Rules.Filters.Syntax;
@@ -56,9 +57,24 @@ internal abstract class FilterDialect
     /// <param name="utc">A date and time without an offset.</param>
     protected abstract string InstantConstant(string utc);
 
+    /// <param name="kind">A date or a timestamp.</param>
+    protected virtual string LocalConstant(string text, LogicalKind kind) =>
+        $"{(kind == LogicalKind.Date ? "DATE" : "TIMESTAMP")} '{text}'";
+
+    protected virtual string BooleanConstant(FilterConstant constant) => constant.Text;
+
+    /// <summary>A column that is no text, with the value that its events have.</summary>
+    protected virtual string ValueOf(ColumnDefinition column) => Quote(column.Name);
+
+    /// <summary>Completes "the column", if a test could not do what it says; otherwise null.</summary>
+    protected virtual string? ProblemOf(ColumnTest test, ColumnDefinition column) => null;
+
     private string SqlOfTest(ColumnTest test, DescribedTable table)
     {
-        var (name, kind) = ColumnOf(test.Column, table);
+        var (column, kind) = ColumnOf(test.Column, table);
+        var name = column.Name;
+        if (ProblemOf(test, column) is { } problem)
+            throw new FilterException(test.Column.Place, $"column {name} {problem}");
         if (test.Relation == Relation.IsNull)
             return IsNull(Quote(name));
         if (test.Relation != Relation.Equal && kind is LogicalKind.String or LogicalKind.Uuid or LogicalKind.Boolean)
@@ -68,7 +84,7 @@ internal abstract class FilterDialect
             ? throw new FilterException(constant.Place, $"column {name} must be compared with {needed}")
             : SqlOfConstant(constant, kind)));
         var symbol = test.Relation switch { Relation.Less => "<", Relation.Greater => ">", _ => "IN" };
-        return $"{(kind == LogicalKind.String ? ExactText(Quote(name)) : Quote(name))} {symbol} ({constants})";
+        return $"{(kind == LogicalKind.String ? ExactText(Quote(name)) : ValueOf(column))} {symbol} ({constants})";
     }
 
     private string SqlOfConstant(FilterConstant constant, LogicalKind kind)
@@ -76,16 +92,16 @@ internal abstract class FilterDialect
         var time = constant.Time?.ToString(FilterConstant.TimeFormat, CultureInfo.InvariantCulture) ?? "";
         return kind switch
         {
-            LogicalKind.Boolean => constant.Text,
+            LogicalKind.Boolean => BooleanConstant(constant),
             LogicalKind.Integer or LogicalKind.Decimal => $"{constant.Number}",
-            LogicalKind.Date => $"DATE '{time.Split(' ')[0]}'",
-            LogicalKind.Timestamp => $"TIMESTAMP '{time}'",
+            LogicalKind.Date => LocalConstant(time.Split(' ')[0], kind),
+            LogicalKind.Timestamp => LocalConstant(time, kind),
             LogicalKind.ZonedTimestamp => InstantConstant(time),
             _ => TextConstant(constant.Text),
         };
     }
 
-    private (string Name, LogicalKind Kind) ColumnOf(ColumnName name, DescribedTable table)
+    private (ColumnDefinition Column, LogicalKind Kind) ColumnOf(ColumnName name, DescribedTable table)
     {
         var found = (table.Creation?.Table.Columns ?? []).Where(it => name.MayBe(it.Name)).ToList();
         if (found is not [var column])
@@ -96,7 +112,7 @@ internal abstract class FilterDialect
         if (schema is null || column.Uses is not null)
             throw Wrong("is generated");
         return Compares((column.BaseType ?? column.Type).Split('(')[0], schema.Logical.Kind)
-            ? (column.Name, schema.Logical.Kind)
+            ? (column, schema.Logical.Kind)
             : throw Wrong($"has the type {column.Type}, which a filter cannot test");
 
         FilterException Wrong(string problem) => new(name.Place, $"column {name.Name} {problem}");
