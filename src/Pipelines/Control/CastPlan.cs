@@ -27,6 +27,8 @@ internal sealed class CastPlan(
             return [];
         if (((SinkPlugin)connectors.Plugins.Of(sink.Given)).Sink is not ICastTarget target)
             return [.. _after.WithoutEffect(SurveyedTable.DefinitionsOf(tables))];
+        if (pair.Target.Limits.DerivesColumnsOf(pair.Source))
+            return [.. _after.WithoutEffect(SurveyedTable.DefinitionsOf(tables))];
         if (_after.Texts.Count == 0 && (copied.Count == 0 || pair.Source.Name == pair.Target.Name))
             return [];
         await using var source = ((ICapturePlugin)connectors.Plugins.Of(capture.Given))

@@ -8,6 +8,7 @@ using Millrace.Pipelines.Rules.Casts;
 using Millrace.Pipelines.Rules.Casts.Syntax;
 using Millrace.Pipelines.Rules.Keyless;
 using Millrace.Pipelines.Rules.Modes;
+using Millrace.Pipelines.Rules.Plans;
 using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Schemas.Types;
 
@@ -40,7 +41,7 @@ internal sealed class StorePlan(TargetProperties pair, ConnectorConfig sink, Pip
     /// <param name="isStopped">The stored casts may then be the ones that do not fit the target.</param>
     public IEnumerable<Finding> CheckRecast(PipelineOptions stored, IEnumerable<SurveyedTable> written, bool isStopped)
     {
-        if (!pair.Target.Limits.DerivesColumns || stored.Cast.SequenceEqual(wanted.Cast))
+        if (stored.Cast.SequenceEqual(wanted.Cast))
             yield break;
         var before = new CastRules(stored.Cast);
         var after = new CastRules(wanted.Cast);
@@ -59,7 +60,7 @@ internal sealed class StorePlan(TargetProperties pair, ConnectorConfig sink, Pip
 
     public List<Finding> Check(List<SurveyedTable> tables)
     {
-        var casts = new CastRules(pair.Target.Limits.DerivesColumns ? wanted.Cast : []);
+        var casts = new TablePlans(sink.Given, pair.Source, pair.Target.Limits).Casts ?? new CastRules([]);
         List<string> layouts = [.. wanted.OrderBy, .. wanted.PartitionBy];
         if (casts.Texts.Count + layouts.Count == 0 && wanted is { RowIds: not true, FollowCascades: not true })
             return [];

@@ -7,11 +7,12 @@ namespace Millrace.Pipelines.Definitions;
 internal abstract record Need(string Words)
 {
     public static readonly Need Columns = new OfSource("columns", it => !it.HasDocuments);
-    public static readonly Need Described = new OfSource("table definitions", it => it.HasDefinitions);
+    public static readonly Need Described = new OfSource("table definitions", it => it.DescribesColumns);
     public static readonly Need CommitTimes = new OfSource("exact commit times", it => it.HasCommitTimes);
     public static readonly Need ColumnIds = new OfSource("lasting column ids", it => it.HasLastingColumnIds);
     public static readonly Need Conditions = new OfSource("filtered reads", it => it.Filters is not null);
     public static readonly Need UnloggedCascades = new OfSource("unlogged cascades", it => it.HidesCascades);
+    public static readonly Need Migrations = new OfSource("logged migrations", it => it.HasDefinitions);
 
     public static readonly Need OwnRows = new OfTarget("have rules of its own", it => !it.IsStream);
     public static readonly Need Scans = new OfTarget("scan its rows", it => it.Target.Limits.ScansRows);
@@ -45,7 +46,7 @@ internal abstract record Need(string Words)
     /// <summary>A relational target converts the values itself.</summary>
     public static readonly Need PlainStore = new OfSettings(
         "an analytic target to write by key, without transforms and errors.tolerance",
-        (pair, it) => !pair.Target.Limits.DerivesColumns || it == PairSettings.Usual);
+        (pair, it) => !pair.Target.Limits.DerivesColumnsOf(pair.Source) || it == PairSettings.Usual);
 
     public static readonly Need Key = new OfTable("a key that is not deferrable", it => it.Key.Count > 0);
 

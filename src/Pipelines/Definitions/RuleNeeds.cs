@@ -103,7 +103,7 @@ internal sealed record RuleNeeds(
     };
 
     public static readonly RuleNeeds ApplySessions = new(
-        "Several sessions", ["--apply-sessions"], it => it.ApplySessions > 1, [Described, Sessions]);
+        "Several sessions", ["--apply-sessions"], it => it.ApplySessions > 1, [Migrations, Sessions]);
 
     public static IReadOnlyList<RuleNeeds> All { get; } =
     [

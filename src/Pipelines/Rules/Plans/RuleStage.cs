@@ -142,7 +142,7 @@ internal sealed class RuleStage : ITarget
 
     /// <summary>Only a target with the source's own values can have taken over from it.</summary>
     public Task<bool> MayWriteWhileActiveAsync(CancellationToken cancellation) =>
-        RemembersTables || !_plan.Pseudonyms.IsEmpty ? Task.FromResult(false)
+        _modes is not null || _plan.ReshapesRows || !_plan.Pseudonyms.IsEmpty ? Task.FromResult(false)
         : _target.MayWriteWhileActiveAsync(cancellation);
 
     public async Task<IReadOnlyList<IReadOnlyList<string>>> LinkedAsync(

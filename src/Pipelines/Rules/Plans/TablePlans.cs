@@ -52,7 +52,7 @@ internal sealed class TablePlans(
     public bool ReshapesRows =>
         DerivesColumns && Options is { Cast.Count: > 0 } or { RowIds: true } or { FollowCascades: true };
 
-    private bool DerivesColumns => source?.HasDefinitions == true && target?.DerivesColumns == true;
+    private bool DerivesColumns => source?.DescribesColumns == true && target?.DerivesColumnsOf(source) == true;
 
     /// <param name="sink">With its references resolved.</param>
     /// <exception cref="ConnectorException">The key or the definition of the pseudonyms is missing.</exception>
@@ -60,9 +60,10 @@ internal sealed class TablePlans(
     {
         var url = sink.Given.GetValueOrDefault(PipelineSettings.ToProperty, "");
         var limits = url.Length > 0 ? plugins.TargetOf(url).Limits : null;
-        var plan = new TablePlans(sink.Given, plugins.SourceOf(capture), limits)
+        var source = plugins.SourceOf(capture);
+        var plan = new TablePlans(sink.Given, source, limits)
         {
-            AllowedLosses = limits?.DerivesColumns == true ? sink.AllowedLosses : Loss.None,
+            AllowedLosses = limits?.DerivesColumnsOf(source) == true ? sink.AllowedLosses : Loss.None,
         };
         _ = plan.Key;
         return plan.Pseudonyms.IsEmpty && sink.Given.ContainsKey(PipelineSettings.PseudonymsProperty)
