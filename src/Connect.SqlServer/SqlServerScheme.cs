@@ -2,7 +2,9 @@ using Millrace.Connect.Addresses;
 using Millrace.Connect.Config;
 using Millrace.Connect.SqlServer.Config;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.SqlServer;
@@ -16,7 +18,19 @@ public sealed class SqlServerScheme() : SourceScheme("sqlserver")
 
     internal override bool NamesDatabase => true;
 
+    internal override bool DescribesColumns => true;
+
+    /// <summary>They are local times in steps of 3 milliseconds, so its versions are uncertain.</summary>
+    internal override bool HasCommitTimes => true;
+
+    internal override bool HasLastingColumnIds => true;
+
+    internal override FilterDialect Filters { get; } = new SqlServerFilters();
+
     internal override string TimeDigitsProperty => SqlServerProperties.TimeDigits.Name;
+
+    /// <summary>A capture's state has no definitions.</summary>
+    internal override string WithDefinitions(string state, Func<TableDefinition, TableDefinition> change) => state;
 
     internal override bool HasSeventhDigit(Schema field) =>
         field.Logical.IsTemporal && field.Parameters?.Contains(("__debezium.source.column.scale", "7")) == true;

@@ -20,6 +20,7 @@ internal sealed class SqlServerSource(
     SourceContext context, Session session, Func<CancellationToken, Task<Session>> connect) : ISourceDatabase
 {
     private readonly InstanceSchemas _schemas = new(context);
+    private readonly Outlines _outlines = new(context.Config);
 
     private readonly List<DatabaseCatalog> _catalogs =
         [.. context.Config[SqlServerProperties.Databases].Select(name => new DatabaseCatalog(session, name))];
@@ -141,8 +142,12 @@ internal sealed class SqlServerSource(
                 _newest.GetValueOrDefault(query.Table.FullName), query, source.UsesSnapshotIsolation, cancellation);
 
         public Task<(TableSchema Schema, Migration? Creation)> DefineAsync(
-            SourceTable table, CancellationToken cancellation) =>
-            Task.FromResult<(TableSchema, Migration?)>((source._schemas.Of(InstanceOf(table)), null));
+            SourceTable table, CancellationToken cancellation)
+        {
+            var instance = InstanceOf(table);
+            var schema = source._schemas.Of(instance);
+            return Task.FromResult<(TableSchema, Migration?)>((schema, source._outlines.Of(instance, schema)));
+        }
 
         public Task<string> ConditionAsync(TableQuery range, CancellationToken cancellation) =>
             Task.FromResult(TableReader.Condition(InstanceOf(range.Table), range));

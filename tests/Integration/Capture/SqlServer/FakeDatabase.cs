@@ -23,6 +23,9 @@ internal sealed class FakeDatabase(string name)
 
     public long AgeSeconds { get; set; }
 
+    /// <summary>The time of the next commits.</summary>
+    public DateTimeOffset Clock { get; set; } = new(2026, 1, 2, 4, 4, 5, 6, TimeSpan.FromHours(1));
+
     public bool AllowsSnapshots { get; set; }
 
     public bool MayUnmask { get; set; }
@@ -67,6 +70,17 @@ internal sealed class FakeDatabase(string name)
         Tables[table].Version++;
         foreach (var row in Tables[table].Rows.Values)
             row.Remove(column);
+    });
+
+    public void RenameColumn(string table, string column, string name) => Commit(_ =>
+    {
+        var own = Tables[table];
+        Assert.False(Instances.Exists(it => it.Table == own), "SQL Server renames no column of a captured table");
+        var place = own.Columns.FindIndex(it => it.Name == column);
+        own.Columns[place] = own.Columns[place] with { Name = name };
+        own.Version++;
+        foreach (var row in own.Rows.Values)
+            row[name] = row.Remove(column, out var value) ? value : null;
     });
 
     public void Enable(string table, string? instance = null) => Commit(transaction => Instances.Add(
@@ -222,6 +236,7 @@ internal sealed class FakeDatabase(string name)
                     ["__$command_id"] = _command,
                     ["__$seqval"] = Hex(lsn - 0x100000 + change),
                     ["__$operation"] = operation,
+                    [FakeExpressions.CommitTime] = database.Clock.ToString("O", CultureInfo.InvariantCulture),
                 });
                 foreach (var (index, column) in instance.Columns.Index())
                 {

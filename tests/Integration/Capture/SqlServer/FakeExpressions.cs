@@ -9,7 +9,8 @@ namespace Millrace.Integration.Capture.SqlServer;
 /// <param name="exists">Whether a subquery has a row.</param>
 internal sealed class FakeExpressions(Func<QuerySpecification, bool> exists)
 {
-    public const string CommitTime = "2026-01-02T04:04:05.0060000+01:00";
+    /// <summary>Where a change's row has the time of its commit.</summary>
+    public const string CommitTime = "tran_end_time";
 
     private const long Varbinary = 165, Vector = 255;
 
@@ -41,9 +42,11 @@ internal sealed class FakeExpressions(Func<QuerySpecification, bool> exists)
         ConvertCall conversion => Converted(Value(conversion.Parameter, row), conversion.DataType),
         FunctionCall { FunctionName.Value: "TYPE_NAME", Parameters: [var id] } =>
             Value(id, row) is Vector ? "vector" : "varbinary",
+        FunctionCall { FunctionName.Value: "DATEADD", Parameters: [_, _, var time] } =>
+            Value(time, row) is string text ? $"{text[..^1]}0" : null, // Only the cut of a seventh digit uses it.
         SearchedCaseExpression choice => Value(choice.WhenClauses.FirstOrDefault(it => Test(it.WhenExpression, row))
             ?.ThenExpression ?? choice.ElseExpression, row),
-        ScalarSubquery => CommitTime,
+        ScalarSubquery => row[CommitTime],
         _ => throw new NotSupportedException(expression.GetType().Name),
     };
 

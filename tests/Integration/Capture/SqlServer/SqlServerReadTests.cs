@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Millrace.Connect;
+using Millrace.Integration.Connect;
 
 namespace Millrace.Integration.Capture.SqlServer;
 
@@ -67,7 +68,7 @@ public sealed class SqlServerReadTests(Servers servers) : IAsyncDisposable
     }
 
     [Fact]
-    public async Task ARowPolicyIsWrongUntilItIsAccepted()
+    public async Task ARowPolicyIsFoundAndWrong()
     {
         await _server.CreateAsync("t");
         (Shop.Tables["t"].Policy, Shop.SeesPolicies) = (row => row["id"] is 1L, false);

@@ -19,6 +19,9 @@ public sealed class RecordedSqlServerTests
 {
     private const int PostgresPort = 11_408;
 
+    private const string Types = "SELECT attname, atttypid, atttypmod, attnotnull FROM pg_attribute "
+        + "WHERE attrelid = 'samples'::regclass AND attnum > 0";
+
     /// <summary>Each type with a value as the driver gives it, and as PostgreSQL must show it.</summary>
     private static readonly (string Type, string Value, string Copied)[] Columns =
     [
@@ -73,6 +76,14 @@ public sealed class RecordedSqlServerTests
             await UntilRowsAsync("TABLE parts", ["1|5", "2|6"]);
             await UntilRowsAsync("TABLE articles", ["20|7|moved"]);
             await UntilStateAsync(control, "following");
+
+            // The stored definition takes a rule, and the copy for it changes no type.
+            var types = await copy.LinesAsync(Types);
+            var plan = await control.AlterAsync(
+                "shop", new() { Pseudonym = ["samples.c6:year"] }, isDryRun: false, Token);
+            Assert.DoesNotContain(plan.Findings, finding => finding.IsError);
+            await UntilRowsAsync("SELECT c6 FROM samples WHERE id = 1", ["1969-01-01"]);
+            Assert.Equal(types, await copy.LinesAsync(Types));
         });
 
         Task UntilRowsAsync(string query, IEnumerable<string> rows) =>

@@ -34,23 +34,25 @@ public sealed partial class RuleNeedsTests
         ["--apply-sessions"] = "2",
     };
 
-    /// <summary>What release 0.6.0 has accepted, from its manual. MySQL stands for MariaDB as a target.</summary>
+    /// <summary>What release 0.6.0 has accepted, from its manual, and SQL Server.</summary>
     [Theory]
-    [InlineData("--where", "postgresql mysql mariadb", "*")]
+    [InlineData("--where", "postgresql mysql mariadb sqlserver", "*")]
     [InlineData("--rename", "*", "*")]
-    [InlineData("--pseudonym", "postgresql", "*")]
-    [InlineData("--allow-columns", "postgresql", "*")]
+    [InlineData("--pseudonym", "postgresql sqlserver", "*")]
+    [InlineData("--allow-columns", "postgresql sqlserver", "*")]
     [InlineData("--mask", "postgresql mysql mariadb sqlserver", "*")]
-    [InlineData("--row-ids", "postgresql mysql mariadb", "clickhouse iceberg")]
+    [InlineData("--row-ids", "postgresql mysql mariadb sqlserver", "clickhouse iceberg")]
     [InlineData("--follow-cascades", "mysql mariadb", "clickhouse iceberg")]
-    [InlineData("--order-by", "postgresql mysql mariadb", "clickhouse")]
-    [InlineData("--partition-by", "postgresql mysql mariadb", "clickhouse iceberg")]
+    [InlineData("--order-by", "postgresql mysql mariadb sqlserver", "clickhouse")]
+    [InlineData("--partition-by", "postgresql mysql mariadb sqlserver", "clickhouse iceberg")]
     [InlineData("--apply-sessions", "postgresql mysql mariadb", "postgresql")]
     [InlineData("--table-prefix", "*", "clickhouse iceberg")]
-    [InlineData("--mode", "postgresql mysql", "clickhouse iceberg", "postgresql>postgresql")]
-    [InlineData("--source-name", "postgresql mysql", "clickhouse iceberg", "postgresql>postgresql")]
-    [InlineData("--cast", "postgresql mysql mariadb", "clickhouse iceberg bigquery snowflake mysql mariadb",
-        "mysql>postgresql mariadb>postgresql")]
+    [InlineData("--mode", "postgresql mysql sqlserver", "clickhouse iceberg",
+        "postgresql>postgresql sqlserver>postgresql")]
+    [InlineData("--source-name", "postgresql mysql sqlserver", "clickhouse iceberg",
+        "postgresql>postgresql sqlserver>postgresql")]
+    [InlineData("--cast", "postgresql mysql mariadb sqlserver", "clickhouse iceberg bigquery snowflake mysql mariadb",
+        "mysql>postgresql mariadb>postgresql sqlserver>postgresql")]
     public void TheReleasedPairsHaveARule(string option, string sources, string targets, string further = "")
     {
         foreach (var pair in Pairs.Where(it => !it.IsStream))
