@@ -2,6 +2,7 @@ using Millrace.Connect.Addresses;
 using Millrace.Connect.Config;
 using Millrace.Connect.SqlServer.Config;
 using Millrace.Pipelines.Products;
+using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 
@@ -15,6 +16,15 @@ public sealed class SqlServerScheme() : SourceScheme("sqlserver")
     internal override UrlForm Form => new(UrlForm.Login, 1433) { Tls = "verify-full" };
 
     internal override bool NamesDatabase => true;
+
+    internal override bool DescribesColumns => true;
+
+    /// <summary>They are local times in steps of 3 milliseconds, so its versions are uncertain.</summary>
+    internal override bool HasCommitTimes => true;
+
+    internal override bool ShowsRenames => true;
+
+    internal override FilterDialect Filters { get; } = new SqlServerFilters();
 
     internal override string TimeDigitsProperty => SqlServerProperties.TimeDigits.Name;
 

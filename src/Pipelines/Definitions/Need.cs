@@ -7,9 +7,9 @@ namespace Millrace.Pipelines.Definitions;
 internal abstract record Need(string Words)
 {
     public static readonly Need Fields =
-        new OfSource("table definitions or documents", it => it.HasDefinitions || it.HasDocuments);
+        new OfSource("table definitions or documents", it => it.DescribesColumns || it.HasDocuments);
 
-    public static readonly Need Described = new OfSource("table definitions", it => it.HasDefinitions);
+    public static readonly Need Described = new OfSource("table definitions", it => it.DescribesColumns);
     public static readonly Need CommitTimes = new OfSource("times of changes", it => it.HasCommitTimes);
 
     /// <summary>A field of a document has no identity beside its path, so it has no renames.</summary>
@@ -20,6 +20,7 @@ internal abstract record Need(string Words)
         new OfSource("filtered reads", it => it.Filters is not null || it.HasDocuments);
 
     public static readonly Need UnloggedCascades = new OfSource("unlogged cascades", it => it.HidesCascades);
+    public static readonly Need Migrations = new OfSource("logged migrations", it => it.HasDefinitions);
 
     public static readonly Need OwnRows = new OfTarget("have rules of its own", it => !it.IsStream);
     public static readonly Need Scans = new OfTarget("scan its rows", it => it.Target.Limits.ScansRows);
@@ -55,7 +56,8 @@ internal abstract record Need(string Words)
     /// <summary>A relational target converts the values itself.</summary>
     public static readonly Need PlainStore = new OfSettings(
         "an analytic target to write by key, without transforms and errors.tolerance",
-        (pair, it) => !pair.Target.Limits.DerivesColumns || pair.Source.HasDocuments || it == PairSettings.Usual);
+        (pair, it) =>
+            !pair.Target.Limits.DerivesColumnsOf(pair.Source) || pair.Source.HasDocuments || it == PairSettings.Usual);
 
     public static readonly Need Key = new OfTable("a key that is not deferrable", it => it.Key.Count > 0);
 

@@ -95,7 +95,7 @@ internal sealed class UsersRows(ISink sink, TargetContext context, RowCounter co
             return stored;
         if (order.Of(name).Rows is { } counted)
             return stored + await ShortfallAsync(place.Names, order, cancellation) - counted ?? 0;
-        if (table.Creation?.After is not { } definition || context.Source?.Filters is not { } dialect)
+        if (table.WithoutOutline().Creation?.After is not { } definition || context.Source?.Filters is not { } dialect)
             return null;
         if (await ShortfallAsync(place.Names, order, cancellation) is not { } shortfall)
             return 0; // The source's truncate removes all rows.

@@ -87,7 +87,7 @@ internal sealed class PseudonymGuard(PseudonymRules rules, string pipeline)
             return new TableRefusedException(table.FullName, problem)
             {
                 Remedy = $"{PseudonymLimits.Fix}. For the last, run "
-                    + Remedy.Alter(pipeline, "--exclude", CommandOption.PatternOf(table.FullName)),
+                    + Remedy.Alter(pipeline, "--exclude", CommandOption.PatternOf(table.ListedName)),
             };
         Known.RemoveAll(it => AreSame(it, table) || AreSame(it, origin ?? table));
 

@@ -36,22 +36,22 @@ public sealed partial class RuleNeedsTests
 
     /// <summary>What the manual offers, which includes all that release 0.6.0 has accepted.</summary>
     [Theory]
-    [InlineData("--where", "postgresql mysql mariadb", "*")]
+    [InlineData("--where", "postgresql mysql mariadb sqlserver", "*")]
     [InlineData("--rename", "*", "*")]
-    [InlineData("--pseudonym", "postgresql mysql mariadb", "*")]
-    [InlineData("--allow-columns", "postgresql mysql mariadb", "*")]
+    [InlineData("--pseudonym", "postgresql mysql mariadb sqlserver", "*")]
+    [InlineData("--allow-columns", "postgresql mysql mariadb sqlserver", "*")]
     [InlineData("--mask", "postgresql mysql mariadb sqlserver", "*")]
-    [InlineData("--row-ids", "postgresql mysql mariadb", "clickhouse iceberg")]
+    [InlineData("--row-ids", "postgresql mysql mariadb sqlserver", "clickhouse iceberg")]
     [InlineData("--follow-cascades", "mysql mariadb", "clickhouse iceberg")]
-    [InlineData("--order-by", "postgresql mysql mariadb", "clickhouse")]
-    [InlineData("--partition-by", "postgresql mysql mariadb", "clickhouse iceberg")]
+    [InlineData("--order-by", "postgresql mysql mariadb sqlserver", "clickhouse")]
+    [InlineData("--partition-by", "postgresql mysql mariadb sqlserver", "clickhouse iceberg")]
     [InlineData("--apply-sessions", "postgresql mysql mariadb", "postgresql")]
     [InlineData("--table-prefix", "mongodb sqlserver", "clickhouse iceberg postgresql mysql mariadb",
         "*>clickhouse *>iceberg postgresql>mysql postgresql>mariadb mysql>postgresql mariadb>postgresql")]
-    [InlineData("--mode", "postgresql mysql mariadb", "clickhouse iceberg postgresql mysql mariadb")]
-    [InlineData("--source-name", "postgresql mysql mariadb", "clickhouse iceberg postgresql mysql mariadb")]
-    [InlineData("--cast", "postgresql mysql mariadb", "clickhouse iceberg bigquery snowflake mysql mariadb",
-        "mysql>postgresql mariadb>postgresql")]
+    [InlineData("--mode", "postgresql mysql mariadb sqlserver", "clickhouse iceberg postgresql mysql mariadb")]
+    [InlineData("--source-name", "postgresql mysql mariadb sqlserver", "clickhouse iceberg postgresql mysql mariadb")]
+    [InlineData("--cast", "postgresql mysql mariadb sqlserver", "clickhouse iceberg bigquery snowflake mysql mariadb",
+        "mysql>postgresql mariadb>postgresql sqlserver>postgresql")]
     public void TheManualsPairsHaveARule(string option, string sources, string targets, string further = "")
     {
         foreach (var pair in Pairs.Where(it => !it.IsStream))
