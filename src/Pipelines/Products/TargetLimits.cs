@@ -27,14 +27,14 @@ internal sealed record TargetLimits(string Product)
     /// <summary>What it follows in place. After any other migration the table is copied again.</summary>
     public Alterations Alters { get; init; }
 
+    /// <summary>Whether it runs SQL, and so derives its columns only where it gets no whole definitions.</summary>
+    public bool IsRelational { get; init; }
+
     /// <summary>Whether it finds a row without a key by its values, if the source gives definitions.</summary>
     public bool TakesKeyless { get; init; }
 
     /// <summary>Whether it derives its columns from the types of its events, and not from definitions.</summary>
     public bool DerivesColumns { get; init; }
-
-    /// <summary>Whether it runs SQL, and so derives its columns only where it gets no whole definitions.</summary>
-    public bool IsRelational { get; init; }
 
     /// <summary>Whether its reader finds rows by any columns.</summary>
     public bool FindsRows { get; init; }
