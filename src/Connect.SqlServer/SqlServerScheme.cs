@@ -4,7 +4,6 @@ using Millrace.Connect.SqlServer.Config;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Schemas.Data;
-using Millrace.Schemas.Tables;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.SqlServer;
@@ -23,14 +22,12 @@ public sealed class SqlServerScheme() : SourceScheme("sqlserver")
     /// <summary>They are local times in steps of 3 milliseconds, so its versions are uncertain.</summary>
     internal override bool HasCommitTimes => true;
 
-    internal override bool HasLastingColumnIds => true;
+    /// <summary>A column keeps its ID in the next capture instance.</summary>
+    internal override bool ShowsRenames => true;
 
     internal override FilterDialect Filters { get; } = new SqlServerFilters();
 
     internal override string TimeDigitsProperty => SqlServerProperties.TimeDigits.Name;
-
-    /// <summary>A capture's state has no definitions.</summary>
-    internal override string WithDefinitions(string state, Func<TableDefinition, TableDefinition> change) => state;
 
     internal override bool HasSeventhDigit(Schema field) =>
         field.Logical.IsTemporal && field.Parameters?.Contains(("__debezium.source.column.scale", "7")) == true;
