@@ -35,6 +35,13 @@ internal abstract record Need(string Words)
     public static readonly Need Removals = new OfSettings(
         "a target that writes by key", (pair, it) => it.IsKeyed || pair.Target.Limits.FiltersHistory);
 
+    /// <summary>Without migrations only a copy shows a rename, and a list of changes gets rows before that copy.
+    /// </summary>
+    public static readonly Need CopyBeforeRows = new OfSettings(
+        "a target that writes by key, if the source logs no migrations",
+        (pair, it) => pair.Source is not { DescribesColumns: true, HasDefinitions: false }
+            || (it.IsKeyed && pair is { IsStream: false, Target.Limits.FiltersHistory: false }));
+
     public static readonly Need PlainCapture =
         new OfSettings("a capture without transforms", (_, it) => it.CaptureKeepsRows);
 

@@ -30,7 +30,8 @@ internal sealed record RuleNeeds(
     };
 
     public static readonly RuleNeeds Pseudonyms = new(
-        "Pseudonyms", ["--pseudonym"], it => it.Pseudonym.Count > 0, [Described, Renames, PlainCapture, Key])
+        "Pseudonyms", ["--pseudonym"], it => it.Pseudonym.Count > 0,
+        [Described, Renames, CopyBeforeRows, PlainCapture, Key])
     {
         Instead = new("hide the columns with --mask or --exclude-columns", Masks),
     };

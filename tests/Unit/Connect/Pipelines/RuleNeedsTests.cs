@@ -38,8 +38,8 @@ public sealed partial class RuleNeedsTests
     [Theory]
     [InlineData("--where", "postgresql mysql mariadb sqlserver", "*")]
     [InlineData("--rename", "*", "*")]
-    [InlineData("--pseudonym", "postgresql mysql mariadb sqlserver", "*")]
-    [InlineData("--allow-columns", "postgresql mysql mariadb sqlserver", "*")]
+    [InlineData("--pseudonym", "postgresql mysql mariadb sqlserver", "*", "", "sqlserver>http sqlserver>https")]
+    [InlineData("--allow-columns", "postgresql mysql mariadb sqlserver", "*", "", "sqlserver>http sqlserver>https")]
     [InlineData("--mask", "postgresql mysql mariadb sqlserver", "*")]
     [InlineData("--row-ids", "postgresql mysql mariadb sqlserver", "clickhouse iceberg")]
     [InlineData("--follow-cascades", "mysql mariadb", "clickhouse iceberg")]
@@ -52,13 +52,15 @@ public sealed partial class RuleNeedsTests
     [InlineData("--source-name", "postgresql mysql mariadb sqlserver", "clickhouse iceberg postgresql mysql mariadb")]
     [InlineData("--cast", "postgresql mysql mariadb sqlserver", "clickhouse iceberg bigquery snowflake mysql mariadb",
         "mysql>postgresql mariadb>postgresql sqlserver>postgresql")]
-    public void TheManualsPairsHaveARule(string option, string sources, string targets, string further = "")
+    public void TheManualsPairsHaveARule(
+        string option, string sources, string targets, string further = "", string but = "")
     {
         foreach (var pair in Pairs.Where(it => !it.IsStream))
         {
             var (source, target) = (pair.Source.Name, pair.Target.Name);
             var isExpected = (Has(sources, source) && Has(targets, target)) || Has(further, $"{source}>{target}")
                 || Has(further, $"*>{target}");
+            isExpected &= !Has(but, $"{source}>{target}");
             var refusal = RefusalOf(pair, PairSettings.Usual, [option]);
             Assert.True(isExpected == (refusal is null), $"{source} to {target}: {refusal?.Problem ?? "accepted"}");
         }
