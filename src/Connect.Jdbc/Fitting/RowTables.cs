@@ -2,6 +2,7 @@ using Millrace.Connect.Copying;
 using Millrace.Connect.Jdbc.Mapping;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Pipelines.Rules;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
 
@@ -11,14 +12,14 @@ namespace Millrace.Connect.Jdbc.Fitting;
 internal static class RowTables
 {
     /// <summary>
-    /// Returns the tables without their outlines, whose types no target has. A shared table is fitted by a definition,
-    /// and so gets one with the types that the target gives its rows.
+    /// Returns the tables without their outlines, whose types no target has. <see cref="VersionTables"/> needs a
+    /// definition, so its tables get one with the types that the target gives their rows.
     /// </summary>
     public static List<DescribedTable> Of(Database database, IEnumerable<DescribedTable> tables) =>
     [
         .. tables.Select(table => table is { Creation: { IsOutline: true } outline, Row: { } row }
-            && database.Settings.SharesTables
-                ? table with { Creation = InTypesOf(database.Dialect, outline.Table, row) } : table.WithoutOutline()),
+            && InTypesOf(database.Dialect, outline.Table, row) is var typed && VersionTables.Concerns(database, typed)
+                ? table with { Creation = typed } : table.WithoutOutline()),
     ];
 
     /// <summary>A source without definitions counts as having the target's types.</summary>
@@ -47,7 +48,8 @@ internal static class RowTables
             from field in row.Fields ?? []
             join column in outline.Columns on field.Name equals column.Name
             let type = dialect.TypeOf(new RecordField(field.Name, field.Schema, _ => default))
-            select column with { Type = Conversions.Normalized(type, dialect), BaseType = null };
+            select ExtendedTable.IsAdded(column) ? column
+                : column with { Type = Conversions.Normalized(type, dialect), BaseType = null };
         return new(dialect.Product, Before: null, outline with { Columns = [.. columns] });
     }
 }

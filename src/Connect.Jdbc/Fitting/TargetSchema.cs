@@ -334,9 +334,10 @@ internal sealed class TargetSchema(
         var former = Lineage.Of(source, known, missed, existing?.Columns.Select(column => column.Name) ?? []).Source;
         var migration = RowTables.MigrationOf(database, Kept.Disown(former, source), source, existing);
         var plan = new RowPlan(migration, table.Name, existing, database, row);
+        var schema = await _catalog.SchemaCreationAsync(database.Settings.Tenancy.TargetSchema, cancellation);
         await _editor.AtomicallyAsync(async () =>
         {
-            await _editor.RunAsync(table.FullName, table.Name, [.. plan.Steps()], cancellation);
+            await _editor.RunAsync(table.FullName, table.Name, [.. schema, .. plan.Steps()], cancellation);
             await Followed.WriteAsync(table.Name, new FollowedTable(source, []), cancellation);
         }, cancellation);
     }
