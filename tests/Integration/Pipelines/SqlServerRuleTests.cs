@@ -7,6 +7,7 @@ using Millrace.Connect.Runtime;
 using Millrace.Integration.Capture.SqlServer;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Migrations;
+using Millrace.Integration.Sinks.Jdbc;
 using Millrace.Integration.Sinks.Stores;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Definitions;
@@ -19,9 +20,10 @@ namespace Millrace.Integration.Pipelines;
 /// <summary>The rules of pipelines from the stand-in of SQL Server to real targets.</summary>
 public sealed class SqlServerRuleTests(Servers servers) : IAsyncDisposable
 {
-    private const string Url = "sqlserver://sa@127.0.0.1/shop", Postgres = "postgresql", ClickHouse = "clickhouse";
-    private const string Noon = "2024-01-31T12:00:00.000000";
+    private const string Url = "sqlserver://sa@127.0.0.1/shop", Noon = "2024-01-31T12:00:00.000000";
+    private const string Postgres = "postgresql", MySql = "mysql", ClickHouse = "clickhouse";
 
+    private readonly string _name = "q" + Guid.NewGuid().ToString("N")[..8];
     private readonly FakeSqlServer _source = new();
     private readonly ConcurrentQueue<string> _log = [];
     private ClickHouseTarget? _store;
@@ -160,13 +162,14 @@ public sealed class SqlServerRuleTests(Servers servers) : IAsyncDisposable
                 Put("t", 2L, "b@example.com");
             }
 
-            await UntilAsync(() => Control.Status("shop").Problem?.Contains("in clear") == true);
+            await UntilAsync(() => Control.Status("shop").Problem?.Contains("t.mail") == true);
             Assert.DoesNotContain(await RowsAsync("*", "t"), row => row.Contains("example"));
         });
     }
 
     [Theory]
     [InlineData(Postgres)]
+    [InlineData(MySql)]
     [InlineData(ClickHouse)]
     public async Task HistoriesAndSoftDeletesKeepWhatTheSourceLoses(string target)
     {
@@ -195,6 +198,7 @@ public sealed class SqlServerRuleTests(Servers servers) : IAsyncDisposable
 
     [Theory]
     [InlineData(Postgres)]
+    [InlineData(MySql)]
     [InlineData(ClickHouse)]
     public async Task TwoDatabasesShareATable(string target)
     {
@@ -204,10 +208,10 @@ public sealed class SqlServerRuleTests(Servers servers) : IAsyncDisposable
         west.Enable("t");
         Put("t", 1L, "a");
         west.Commit(transaction => transaction.Put("t", 1L, "b", 2L));
-        var table = target == Postgres ? "every.x_t" : "x_t";
+        var table = target == ClickHouse ? "x_t" : $"{_name}_all.x_t";
         await RunAsync(target, async () =>
         {
-            var shared = Request with { TablePrefix = "x_", TargetSchema = target == Postgres ? "every" : null };
+            var shared = Request with { TablePrefix = "x_", TargetSchema = _store is null ? $"{_name}_all" : null };
             await CreateAsync(shared with { SourceName = "east" });
             await CreateAsync(shared with { SourceName = "west", Source = Url.Replace("shop", "west"), Name = "west" });
             await UntilRowsAsync("_source, v", $"{table} WHERE NOT _deleted", "east|a", "west|b");
@@ -216,6 +220,19 @@ public sealed class SqlServerRuleTests(Servers servers) : IAsyncDisposable
             west.Commit(transaction => transaction.Put("t", 1L, "c"));
             await UntilRowsAsync("_source, v, n", $"{table} WHERE NOT _deleted", "west|c|2");
             await AssertEqualAsync();
+        });
+    }
+
+    [Fact]
+    public async Task MirrorsGetASchemaOfTheirOwn()
+    {
+        Create("t", "id bigint");
+        Put("t", 1L);
+        await RunAsync(Postgres, async () =>
+        {
+            await CreateAsync(Request with { TargetSchema = "east" });
+            Put("t", 2L);
+            await UntilRowsAsync("id", "east.t", "1", "2");
         });
     }
 
@@ -266,14 +283,14 @@ public sealed class SqlServerRuleTests(Servers servers) : IAsyncDisposable
         await RunAsync(Postgres, async () =>
         {
             await Control.CreateAsync(Request, isDryRun: false, Token);
-            await UntilAsync(() => Warning() is not null);
-            Assert.Contains("--accept row_security:shop.dbo.t", Warning());
+            await UntilAsync(() => Policy() is { IsAccepted: false });
+            Assert.False(Control.Status("shop").IsHealthy);
 
             await AlterAsync(new() { Accept = ["row_security:shop.dbo.t"] });
-            await UntilAsync(() => Warning() is null && Control.Status("shop").State == "following");
+            await UntilAsync(() => Policy() is { IsAccepted: true } && Control.Status("shop").IsHealthy);
         });
 
-        string? Warning() => Control.Status("shop").Warnings.FirstOrDefault(it => it.Contains("security policy"));
+        Finding? Policy() => Control.Status("shop").Findings.FirstOrDefault(it => it.Name == "row_security");
     }
 
     private void Create(string table, params string[] columns)
@@ -328,10 +345,12 @@ public sealed class SqlServerRuleTests(Servers servers) : IAsyncDisposable
     private async Task RunAsync(string target, Func<Task> test)
     {
         servers.Require();
+        await using var mysql = target == MySql ? await PrivateMySql.LeaseAsync(MySql) : null;
         if (target == ClickHouse)
             _store = await StoreTarget.StartAsync(new ClickHouseTarget());
         else
-            _copy = await TestDatabase.CreateAsync(servers.Postgres, "q" + Guid.NewGuid().ToString("N")[..8]);
+            _copy = await (mysql is null ? TestDatabase.CreateAsync(servers.Postgres, _name)
+                : TestDatabase.CreateAsync(mysql, _name));
         await using var broker = await MillraceBroker.StartAsync(new() { Log = _ => { } });
         var real = Plugins.All.Named(_source.Properties("")["connector.class"]);
         var plugins = new ConnectorPlugins(
