@@ -162,6 +162,8 @@ public sealed class SqlServerRuleTests(Servers servers) : IAsyncDisposable
                 Put("t", 2L, "b@example.com");
             }
 
+            await UntilAsync(() => Control.Status("shop").Problem?.Contains("was disabled") == true);
+            await Control.ResyncAsync("shop", []);
             await UntilAsync(() => Control.Status("shop").Problem?.Contains("t.mail") == true);
             Assert.DoesNotContain(await RowsAsync("*", "t"), row => row.Contains("example"));
         });
