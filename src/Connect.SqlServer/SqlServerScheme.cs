@@ -22,6 +22,7 @@ public sealed class SqlServerScheme() : SourceScheme("sqlserver")
     /// <summary>They are local times in steps of 3 milliseconds, so its versions are uncertain.</summary>
     internal override bool HasCommitTimes => true;
 
+    /// <summary>A column keeps its ID in the next capture instance.</summary>
     internal override bool ShowsRenames => true;
 
     internal override FilterDialect Filters { get; } = new SqlServerFilters();

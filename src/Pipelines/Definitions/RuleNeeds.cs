@@ -27,7 +27,8 @@ internal sealed record RuleNeeds(
         Needs: []);
 
     public static readonly RuleNeeds Pseudonyms = new(
-        "Pseudonyms", ["--pseudonym"], it => it.Pseudonym.Count > 0, [Fields, Renames, PlainCapture, Key])
+        "Pseudonyms", ["--pseudonym"], it => it.Pseudonym.Count > 0,
+        [Fields, Renames, CopyBeforeRows, PlainCapture, Key])
     {
         Instead = new("hide the columns with --mask or --exclude-columns", Masks),
     };
