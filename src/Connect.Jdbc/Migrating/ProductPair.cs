@@ -75,6 +75,11 @@ internal sealed class ProductPair(Database database)
         };
     }
 
+    /// <summary>Only the statement of MySQL's migration has its defaults, and another product does not run it.
+    /// </summary>
+    public bool LacksDefaults(Migration migration) =>
+        migration.Product != TypeMapping.Postgres && migration.Product != database.Dialect.Product;
+
     /// <inheritdoc cref="RelationalFacts.TakesParts"/>
     public bool HasParts(Migration migration) =>
         migration.Product == TypeMapping.Postgres && database.Dialect.Product == TypeMapping.Postgres;

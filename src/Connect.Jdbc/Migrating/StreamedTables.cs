@@ -204,12 +204,10 @@ internal sealed class StreamedTables(Database database, FollowedTables followed,
         }, cancellation);
     }
 
-    /// <summary>
-    /// MySQL's migrations have no defaults. A copy needs the former ones, to tell a dropped default from the user's.
-    /// </summary>
+    /// <summary>A copy needs the former defaults, to tell a dropped default from the user's.</summary>
     private TableDefinition WithKnownDefaults(Migration migration, FollowedTable? known)
     {
-        if (migration.Product == TypeMapping.Postgres || migration.Product == database.Dialect.Product)
+        if (!_pair.LacksDefaults(migration))
             return migration.Table;
         var translated = TranslatedBy(migration);
         return migration.Table with
