@@ -61,6 +61,10 @@ internal sealed class SimTarget(PipelineWorld world) : ITarget
     {
         Assert.Null(_begun);
         var names = order.Tables.Select(table => table.Table.Names.FullName).ToList();
+
+        // Each of the model's migrations changes the rows, although its definitions do not show that.
+        if (order.Partial.Intersect(order.Missed.Select(it => it.Table.FullName)).FirstOrDefault() is { } migrated)
+            throw TableRefusedException.CopyFirst(migrated, CopyReasons.LeftToCopy);
         var renamed = order.Missed.Where(it => it.RenamesTable).Select(it => it.Before!.FullName);
         _open = _open.RemoveRange(renamed.Except(order.Current).Concat(order.Dropped.Select(it => it.FullName)))
             .SetItems(names.Except(_open.Keys).Select(name => KeyValuePair.Create(name, -1L)));
