@@ -31,6 +31,7 @@ public sealed class AlterTableCostTests(PipelineServers servers, BinlogServers b
         "ADD a int",
         "ADD b int NOT NULL DEFAULT 7, ALGORITHM=INSTANT",
         "ADD c varchar(9) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin DEFAULT 'c' AFTER v",
+        "ADD f double DEFAULT 0.1e0, ADD g longtext DEFAULT ('a') NOT NULL",
         "ADD d int NOT NULL",
         "ALTER d SET DEFAULT 4",
         "MODIFY v varchar(20) NOT NULL DEFAULT 'a' COMMENT 'the name'",
