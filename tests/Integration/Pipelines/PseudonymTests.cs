@@ -131,7 +131,10 @@ public sealed class PseudonymTests(PipelineServers servers) : IClassFixture<Pipe
         await pipeline.Source.RunAsync("DELETE FROM forms", Rows, "UPDATE forms SET mrn = upper(mrn::text)");
         await RequireAsync("forms", expected);
 
-        await pipeline.Source.RunAsync("CREATE TABLE later (mrn citext PRIMARY KEY); INSERT INTO later VALUES ('A')");
+        await pipeline.Source.RunAsync($"""
+            CREATE TABLE later (mrn citext PRIMARY KEY); INSERT INTO later VALUES ('A');
+            ALTER TABLE later OWNER TO {_name}
+            """);
         Assert.Contains("--pseudonym '*.mrn:hmac'", await pipeline.UntilFailedAsync("which no command has seen"));
         await pipeline.CommandAsync(0, "alter", "--pseudonym", "*.mrn:hmac");
         await RequireAsync("later", Hmac(texts[0]));

@@ -46,7 +46,7 @@ public sealed partial class RuleNeedsTests
     [InlineData("--order-by", "postgresql mysql mariadb", "clickhouse")]
     [InlineData("--partition-by", "postgresql mysql mariadb", "clickhouse iceberg")]
     [InlineData("--apply-sessions", "postgresql mysql mariadb", "postgresql")]
-    [InlineData("--table-prefix", "mongodb sqlserver", "clickhouse iceberg postgresql mysql mariadb",
+    [InlineData("--table-prefix", "mongodb mongodb+srv sqlserver", "clickhouse iceberg postgresql mysql mariadb",
         "*>clickhouse *>iceberg postgresql>mysql postgresql>mariadb mysql>postgresql mariadb>postgresql")]
     [InlineData("--mode", "postgresql mysql mariadb", "clickhouse iceberg postgresql mysql mariadb")]
     [InlineData("--source-name", "postgresql mysql mariadb", "clickhouse iceberg postgresql mysql mariadb")]
