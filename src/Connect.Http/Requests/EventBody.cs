@@ -40,7 +40,8 @@ internal sealed class EventBody
     }
 
     /// <exception cref="FormatException">A value does not fit its schema.</exception>
-    public static EventBody Of(SinkRecord record, string table, string version)
+    /// <param name="operation">That of the change, for a record that a transform has taken out of its envelope.</param>
+    public static EventBody Of(SinkRecord record, string table, string version, string? operation = null)
     {
         var type = record.Kind switch
         {
@@ -50,7 +51,7 @@ internal sealed class EventBody
             _ => "message",
         };
         var body = new EventBody(type, table, version, record.Raw.Timestamp)
-            .Text("op", record.Operation).Json("key", KeyOf(record));
+            .Text("op", record.Operation ?? operation).Json("key", KeyOf(record));
 
         // An old row with a key may have Debezium's zeros in place of its other values.
         if (record is { Key.IsNull: true, Before: { } before })

@@ -9,6 +9,7 @@ using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Sinks;
 using Millrace.Pipelines.Targets;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Tables;
 
 namespace Millrace.Connect.Http.Webhooks;
@@ -114,6 +115,11 @@ internal sealed class WebhookTarget(ISink sink, TargetContext context) : ITarget
 
     public ValueTask DisposeAsync() => _output.DisposeAsync();
 
+    /// <summary>A document reaches the sink without its envelope, so only the journal's event has its op.</summary>
+    /// <param name="change">Null for a copy.</param>
+    private static string? OperationOf(SinkRecord record, ChangeEntry? change) => record.Operation
+        ?? (change is null ? "r" : PlainEvent.OperationOf(change.Record.Value) is not '\0' and var op ? $"{op}" : null);
+
     private string NameOf(string table) => _rules.GetValueOrDefault(table)?.Name ?? table;
 
     /// <summary>After --move-rules, the changes under a table's former name would escape its filter.</summary>
@@ -151,7 +157,8 @@ internal sealed class WebhookTarget(ISink sink, TargetContext context) : ITarget
     {
         try
         {
-            return new TableEvent(table, EventBody.Of(record, NameOf(table.FullName), VersionOf(change)), record.Raw)
+            var body = EventBody.Of(record, NameOf(table.FullName), VersionOf(change), OperationOf(record, change));
+            return new TableEvent(table, body, record.Raw)
             {
                 Change = change,
                 Key = EventBody.KeyOf(record),
