@@ -1,7 +1,9 @@
+using Millrace.Client.Consuming;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Core.Model;
 using Millrace.Web.Feeds;
+using Millrace.Web.Tracing;
 
 namespace Millrace.Web.Erasing;
 
@@ -11,7 +13,13 @@ namespace Millrace.Web.Erasing;
 internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key, List<TopicErasure> topics)
 {
     private readonly OrderedDictionary<TopicErasure, RowSearch> _searches = [];
+
+    /// <summary>For the given keys that may mean another one: that key.</summary>
+    private readonly Dictionary<string, string> _otherReadings = [];
     private int _searchedIds;
+
+    /// <summary>Those of a plain topic are compared as they are spelt.</summary>
+    public KeyValues Values { get; init; } = new(row: null);
 
     public JournalTable? Names => names;
 
@@ -39,7 +47,11 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
             if (key.Count > 0 && parts.Length != key.Count)
                 throw ErasurePlan.Refusal(RefusalKind.Invalid, $"Give a value for each of {string.Join(", ", key)}");
             var named = key.Select(column => ValueOf(column, parts)).OfType<string>().ToArray();
-            Given.Add(RowEvent.IdOf(named.Length == parts.Length ? named : parts));
+            var texts = named.Length == parts.Length ? named : parts;
+            var id = RowEvent.IdOf(texts.Select((text, at) => Values.Of(key.ElementAtOrDefault(at) ?? "", text)));
+            Given.Add(id);
+            if (texts is [var only] && Values.OtherReadingOf(only) is { } other)
+                _otherReadings[id] = RowEvent.IdOf([other]);
         }
         Ids.UnionWith(Given);
         Links.Add(new RowLink(key, Given));
@@ -48,14 +60,25 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
             Array.Find(values, it => it.StartsWith($"{column}=", StringComparison.Ordinal))?[(column.Length + 1)..];
     }
 
+    public RowEvent EventOf(ReadRecord record, string topic) => new(record, topic, key, Values);
+
     public bool Selects(RowEvent change) =>
         Links.Exists(it => change.Find(it.Columns) is { } id && it.Ids.Contains(id));
 
     public async Task SearchAsync(KafkaClient client, CancellationToken cancellation)
     {
+        await SearchTopicsAsync(client, cancellation);
+        var doubtful = _otherReadings.Where(it => !IsFound(it.Key) && !Given.Contains(it.Value)).ToList();
+        _otherReadings.Clear();
+        if (doubtful.Count > 0)
+        {
+            Given.UnionWith(doubtful.Select(it => it.Value));
+            await SearchTopicsAsync(client, cancellation);
+            var unmeant = doubtful.ConvertAll(it => IsFound(it.Value) ? it.Key : it.Value);
+            Given.ExceptWith(unmeant);
+            Ids.ExceptWith(unmeant);
+        }
         _searchedIds = Links.Sum(link => link.Ids.Count);
-        foreach (var topic in topics)
-            _searches[topic] = await SearchAsync(topic, client, cancellation);
         var all = _searches.Values;
         Ids.UnionWith(all.SelectMany(it => it.Found).Except(all.SelectMany(it => it.Reused)));
     }
@@ -64,6 +87,14 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
     {
         foreach (var (topic, search) in _searches)
             AddTo(plan, topic, search);
+    }
+
+    private bool IsFound(string id) => _searches.Values.Any(search => search.Found.Contains(id));
+
+    private async Task SearchTopicsAsync(KafkaClient client, CancellationToken cancellation)
+    {
+        foreach (var topic in topics)
+            _searches[topic] = await SearchAsync(topic, client, cancellation);
     }
 
     private async Task<RowSearch> SearchAsync(TopicErasure topic, KafkaClient client, CancellationToken cancellation)
@@ -88,7 +119,7 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
             await foreach (var (_, stored) in scanned.ScanAsync())
             {
                 var record = await client.Cluster.Schemas.OpenAsync(scanned.Name, stored, cancellation);
-                next.Take(new RowEvent(record, scanned.Name, key));
+                next.Take(EventOf(record, scanned.Name));
             }
             return next;
         }

@@ -39,7 +39,7 @@ internal sealed class LetterErasure(TraceContext context, ErasurePlan plan, Canc
                 continue;
             }
             var record = await context.Client.Cluster.Schemas.OpenAsync(origin, letter, cancellation);
-            var change = new RowEvent(record, origin, table.Key);
+            var change = table.EventOf(record, origin);
             var isSelected = table.Selects(change);
             if (isSelected && !change.IsDelete)
                 found.Add((letter.Partition, new(ErasedRange.HashOf(letter.Key), letter.Offset, letter.Offset + 1)));

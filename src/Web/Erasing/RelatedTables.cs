@@ -93,6 +93,9 @@ internal sealed class RelatedTables(
             plan.Leave("rows", name, "it has no topic of its own. So it is not checked that the rows are deleted, and "
                 + "neither its events, its dead letters nor the keys of its referring rows are found");
         }
-        return _found[name] = new ErasedTable(table.Names, table.Whole.Key, topics);
+        return _found[name] = new ErasedTable(table.Names, table.Whole.Key, topics)
+        {
+            Values = new(table.Whole.Row, context.HasDocuments(captured[0].Capture)),
+        };
     }
 }

@@ -8,7 +8,9 @@ namespace Millrace.Web.Erasing;
 /// <summary>A record as a change of a row, with its columns as the console shows them. Pure.</summary>
 /// <param name="record">With the JSON of a registry's formats.</param>
 /// <param name="keyColumns">Empty for a plain topic.</param>
-internal sealed class RowEvent(ReadRecord record, string topic, IReadOnlyList<string> keyColumns)
+/// <param name="values">Null to take each value as it is spelt.</param>
+internal sealed class RowEvent(
+    ReadRecord record, string topic, IReadOnlyList<string> keyColumns, KeyValues? values = null)
 {
     /// <summary>What an event has for a column whose old value the source has not logged.</summary>
     private static readonly string?[] Placeholders =
@@ -34,7 +36,7 @@ internal sealed class RowEvent(ReadRecord record, string topic, IReadOnlyList<st
     private Dictionary<string, string?> Row => field ??= FieldsOf(Change.After ?? Change.Before);
 
     /// <summary>A text that is equal for equal values.</summary>
-    public static string IdOf(IEnumerable<string?> values) => JsonSerializer.Serialize(values);
+    public static string IdOf(IEnumerable<string?> texts) => JsonSerializer.Serialize(texts);
 
     public static string[] ValuesOf(string id) => JsonSerializer.Deserialize<string[]>(id) ?? [];
 
@@ -44,7 +46,8 @@ internal sealed class RowEvent(ReadRecord record, string topic, IReadOnlyList<st
         if (columns.SequenceEqual(keyColumns))
             return IdOf(Key);
         var fields = IsBareDelete ? keyColumns.Zip(Key).ToDictionary(it => it.First, it => (string?)it.Second) : Row;
-        return columns.All(fields.ContainsKey) ? IdOf(columns.Select(name => fields[name])) : null;
+        return !columns.All(fields.ContainsKey) ? null
+            : IdOf(columns.Select(name => fields[name] is { } text ? TextOf(name, text) : null));
     }
 
     private static bool IsPlaceholder(string? text) => Array.IndexOf(Placeholders, text) >= 0
@@ -66,6 +69,8 @@ internal sealed class RowEvent(ReadRecord record, string topic, IReadOnlyList<st
     private static string? JsonOf(DecodedValue part) =>
         part.Kind == DecodedKind.Json ? RecordText.RowOf(part) ?? part.Text : null;
 
+    private string TextOf(string column, string text) => values?.Of(column, text) ?? text;
+
     private string[] ReadKey()
     {
         if (RowKey.IsBlank(record.KeyJson ?? record.Key))
@@ -78,8 +83,8 @@ internal sealed class RowEvent(ReadRecord record, string topic, IReadOnlyList<st
 
         // A key from before a column's rename has the same values under other names.
         var hasNames = keyColumns.Count == fields.Count && keyColumns.All(fields.ContainsKey);
-        var values = hasNames ? keyColumns.Select(name => fields[name]) : fields.Values;
-        return [.. values.Select(value => value ?? "null")];
+        var texts = hasNames ? keyColumns.Select(name => fields[name]) : fields.Values;
+        return [.. texts.Select((text, at) => TextOf(keyColumns.ElementAtOrDefault(at) ?? "", text ?? "null"))];
     }
 
     private DebeziumChange ReadChange()

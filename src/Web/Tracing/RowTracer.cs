@@ -23,7 +23,11 @@ internal sealed class RowTracer(TraceContext context, CancellationToken cancella
     {
         var all = await TablesAsync();
         var table = Find(name, all);
-        var key = new RowKey(parts);
+        return await TraceAsync(table, all, new RowKey(parts, context.HasDocuments(table.Capture)), depth);
+    }
+
+    private async Task<RowTrace> TraceAsync(TracedTable table, List<TracedTable> all, RowKey key, long depth)
+    {
         var withOtherTopics = all.Where(table.HasRowsOf).Prepend(table).Distinct();
         var scope = new TraceScope(table.Capture, [.. withOtherTopics]) { Key = key };
         var writer = new JournalReaders(context, scope).Topics().Find(it => it.Output == table.Topic);
@@ -31,7 +35,9 @@ internal sealed class RowTracer(TraceContext context, CancellationToken cancella
         if (writer is not null)
             await SearchAsync(token => topic.RunAsync(depth, token));
         var journal = await SearchJournalAsync(table, key, depth);
-        var trace = new RowTrace(table.Name, parts, table.Capture)
+        if (key.MayGuess(isInTopic: topic.HasRow, isInJournal: journal?.HasRow == true))
+            return await TraceAsync(table, all, key.Guessing(), depth);
+        var trace = new RowTrace(table.Name, key.Parts, table.Capture)
         {
             Searched = [.. new[] { journal?.Range, writer is null ? null : topic.Range }.OfType<SearchedRange>()],
             CapturedUntil = journal?.End is { CurrentAtMs: > 0 and var ms }

@@ -7,6 +7,7 @@ using Millrace.Connect.Runtime;
 using Millrace.Core.Authorization;
 using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Definitions;
+using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Rules.Filters.Syntax;
 using Millrace.Pipelines.Rules.Plans;
 using Millrace.Web.Access;
@@ -34,6 +35,11 @@ internal sealed record TraceContext(IConnectors Connectors, SqlHosting Sql, Kafk
 
     public IReadOnlyDictionary<string, string> PropertiesOf(string connector) =>
         Connectors.Properties(connector) ?? new Dictionary<string, string>();
+
+    public bool HasDocuments(string capture) =>
+        PropertiesOf(capture).GetValueOrDefault(CaptureProperties.ConnectorClass) is { } named
+        && Connectors.Plugins.Named(named)?.Urls is { } urls
+        && urls.Load(urls.Schemes[0]) is SourceScheme { HasDocuments: true };
 
     /// <summary>The capture or the stream that writes a table's topic; null if nothing does.</summary>
     public string? WriterOf(TracedTable table)

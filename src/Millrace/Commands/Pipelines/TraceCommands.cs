@@ -86,7 +86,7 @@ internal static class TraceCommands
         if (trace.Changes.Count == 0)
         {
             text.WriteLine(TerminalText.Line($"No change of {trace.Table} with this key was found."));
-            text.WriteLine("A composite key needs a value for each of its columns.");
+            text.WriteLine("Give the row's key, with a value for each of its columns, or a document's _id.");
         }
         else
         {
