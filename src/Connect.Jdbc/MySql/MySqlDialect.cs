@@ -267,18 +267,20 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         var table = Quote(step.Table.Name);
         var insert = $"INSERT INTO {table} ({Quote(step.Columns)}) ";
         string Name(int i) => Quote(step.Columns[i].Name);
+        string Set(int i, string given) => Assignment(
+            table, step.Columns[i], step.Columns[i].KeepsEqualValue ? $"CAST({given} AS JSON)" : given);
         return step.Operation switch
         {
             Operation.Insert => Joined(step.Rows, insert + "VALUES (", Values, "),(", ")"),
             Operation.Upsert => Joined(step.Rows, insert + "VALUES (", Values, "),(", ") ON DUPLICATE KEY UPDATE "
                 + string.Join(", ", step.Keys.Select(i => step.Columns[i])
                     .Where(key => key.ComparesLoosely || step.Table.UniqueKeys.Count > 1).Select(KeyCheck)
-                    .Concat(step.Assigned.DefaultIfEmpty(0).Select(i => $"{Name(i)} = VALUES({Name(i)})")))),
+                    .Concat(step.Assigned.DefaultIfEmpty(0).Select(i => Set(i, $"VALUES({Name(i)})"))))),
             Operation.InsertMissing =>
                 Joined(step.Rows, "", (sql, row) => Values(sql.Append(insert).Append("SELECT "), row)
                 .Append($" FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM {table} WHERE {HasKey(row)})"), ";", ""),
             Operation.Update => Joined(step.Rows, "", (sql, row) => sql.Append($"UPDATE {table} SET ")
-                .AppendJoin(", ", step.Assigned.Select(i => $"{Name(i)} = {row.ConstantAt(i, this)}"))
+                .AppendJoin(", ", step.Assigned.Select(i => Set(i, row.ConstantAt(i, this))))
                 .Append($" WHERE {HasKey(row)}"), ";", ""),
             Operation.Delete => step.Rows.Chunk(DeletesAtOnce).SelectMany(
                 rows => Joined(rows, $"DELETE FROM {table} WHERE ", (sql, row) => sql.Append(HasKey(row)), " OR ", "")),

@@ -123,15 +123,16 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
             Operation.InsertMissing => $"{insert} WHERE NOT EXISTS (SELECT FROM {own} t WHERE {matches})",
             Operation.Upsert => $"{insert} ON CONFLICT ({string.Join(", ", step.Keys.Select(Name))}) DO "
                 + (!step.Assigned.Any() ? "NOTHING"
-                    : $"UPDATE SET {string.Join(", ", step.Assigned.Select(i => $"{Name(i)} = EXCLUDED.{Name(i)}"))}"),
-            Operation.Update =>
-                $"UPDATE {own} t SET {string.Join(", ", step.Assigned.Select(i => $"{Name(i)} = {Given(i)}"))} "
-                + $"FROM {rows} WHERE {matches}",
+                    : $"UPDATE SET {Assignments(table, i => $"EXCLUDED.{Name(i)}")}"),
+            Operation.Update => $"UPDATE {own} t SET {Assignments("t", Given)} FROM {rows} WHERE {matches}",
             Operation.Delete => $"DELETE FROM {own} t USING {rows} WHERE {matches}",
             Operation.DeleteOnce => DeleteOnce(step, rows),
             Operation.Renumber => Renumber([.. indexes.Where(i => columns[i].IsIdentity)]),
             _ => $"DELETE FROM {own}",
         };
+
+        string Assignments(string row, Func<int, string> given) =>
+            string.Join(", ", step.Assigned.Select(i => Assignment(row, columns[i], given(i))));
 
         string Renumber(List<int> identities)
         {

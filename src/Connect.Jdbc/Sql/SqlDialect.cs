@@ -118,6 +118,16 @@ internal abstract partial class SqlDialect
     protected virtual string SameValue(Column column, string stored, string given) =>
         HasEquality(column) ? SameKey(column, stored, given) : "1 = 1";
 
+    /// <summary>The assignment of an update.</summary>
+    /// <param name="table">What names the row that is updated.</param>
+    /// <param name="given">An expression of the column's type, if the column keeps an equal value.</param>
+    protected string Assignment(string table, Column column, string given)
+    {
+        var (name, stored) = (Quote(column.Name), $"{table}.{Quote(column.Name)}");
+        return !column.KeepsEqualValue ? $"{name} = {given}"
+            : $"{name} = CASE WHEN {stored} = {given} THEN {stored} ELSE {given} END";
+    }
+
     protected static bool HasEquality(Column column) => column.Logical is { IsNumeric: true } or { IsTemporal: true }
         or { Kind: LogicalKind.Uuid or LogicalKind.Bytes } or { Kind: LogicalKind.String, Subtype: null };
 

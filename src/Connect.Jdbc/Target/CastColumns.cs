@@ -9,6 +9,7 @@ using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Journal;
 using Millrace.Schemas.Tables;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Target;
 
@@ -68,6 +69,7 @@ internal sealed class CastColumns(Database database)
         var columns = table.Columns.Select(it => known.Source.Find(it.Name) is not { } source ? it : it with
         {
             Logical = wayBack is null ? it.Logical : JsonNumbers.WithDecimals(it.Logical),
+            KeepsEqualValue = wayBack is not null && HasOwnDigits(it),
             Origin = conversions.OriginOf(source, it.Logical),
             KeepsType = it.KeepsType || known.IsUsers || source.Cast?.Type is not null,
         });
@@ -115,6 +117,12 @@ internal sealed class CastColumns(Database database)
                 await Followed.WriteAsync(difference.Name, difference.Followed(present), cancellation);
         }
     }
+
+    /// <summary>Whether equal numbers can have different texts in a column, which the other product may not keep.
+    /// </summary>
+    private static bool HasOwnDigits(Column column) => column.Type == "jsonb" || column.Logical
+        is { Kind: LogicalKind.Decimal, Scale: null } or { Kind: LogicalKind.Json, Element: not null }
+        or { Element: { Kind: LogicalKind.Decimal, Scale: null } };
 
     private async Task<List<FollowedTable?>> FindAsync(List<TableName> tables, CancellationToken cancellation)
     {

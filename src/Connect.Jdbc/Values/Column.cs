@@ -50,6 +50,9 @@ internal sealed record Column(ColumnDefinition Definition, string Type, DataType
     /// <summary>Set for a writer in a pipeline between two products.</summary>
     public ColumnOrigin? Origin { get; init; }
 
+    /// <summary>Whether an update leaves an equal value as it is, since its source has 1.5 for 1.50.</summary>
+    public bool KeepsEqualValue { get; init; }
+
     /// <summary>What a comparison reads in the place of the column; null for the column itself.</summary>
     public string? Expression { get; init; }
 

@@ -90,6 +90,28 @@ public sealed class CutoverBackTests(PipelineServers servers, BinlogServers binl
         Assert.Equal(definitions, await DefinitionsAsync(there.Source));
     }
 
+    [Theory]
+    [InlineData(Postgres, "mysql", "numeric", "1.50", "2.50", "2.5")]
+    [InlineData(Postgres, "mysql", "jsonb", "'[1.50]'", "'[2]'", "[2]", Explicit = true)]
+    [InlineData(Postgres, "mysql", "numeric[]", "'{1.50}'", "'[2]'", "{2}", Explicit = true)]
+    [InlineData("mysql", Postgres, "json", "JSON_ARRAY(19.90, 1e15)", "'[2]'", "[2]")]
+    public async Task AnUpdateOfAnotherColumnKeepsTheDigitsThatTheNewDatabaseLacks(
+        string from, string to, string type, string first, string later, string expected)
+    {
+        await using var there = await NewAsync(from, to);
+        await there.Source.RunAsync($"CREATE TABLE t (id int PRIMARY KEY, n int, v {type})",
+            $"INSERT INTO t VALUES (1, 0, {first}), (2, 0, {first})");
+        var original = await ClientAsync(there.Source, "SELECT v FROM t WHERE id = 1;");
+        await there.ReplicateAsync("--no-topics");
+        await CutOverAsync(there, "--reverse");
+        await using var back = await BackOfAsync(there);
+
+        await there.Target.RunAsync($"UPDATE t SET n = 1; UPDATE t SET v = {later} WHERE id = 2");
+
+        await back.CommandAsync(0, "verify");
+        Assert.Equal($"{original}{expected}\n", await ClientAsync(there.Source, "SELECT v FROM t ORDER BY id;"));
+    }
+
     [Fact]
     public async Task ExistingRowsAreTriedFirstAndOnlyTheFirstOfALargeTable()
     {
