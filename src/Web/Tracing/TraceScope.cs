@@ -36,6 +36,11 @@ internal sealed record TraceContext(IConnectors Connectors, SqlHosting Sql, Kafk
     public IReadOnlyDictionary<string, string> PropertiesOf(string connector) =>
         Connectors.Properties(connector) ?? new Dictionary<string, string>();
 
+    public bool HasDocuments(string capture) =>
+        PropertiesOf(capture).GetValueOrDefault(CaptureProperties.ConnectorClass) is { } named
+        && Connectors.Plugins.Named(named)?.Urls is { } urls
+        && urls.Load(urls.Schemes[0]) is SourceScheme { HasDocuments: true };
+
     /// <summary>The capture or the stream that writes a table's topic; null if nothing does.</summary>
     public string? WriterOf(TracedTable table)
     {
