@@ -30,10 +30,13 @@ internal sealed class FieldPlan(SourceSurvey survey, PipelineDefinition wanted, 
         foreach (var name in names)
         {
             var pattern = PseudonymRules.PatternOf(name);
-            if (!concerned.Exists(it => it.MayHaveField(name)))
+            var isOfCollection = concerned.Exists(it => it.MayHaveField(name));
+
+            // The survey refuses such a mask or exclusion.
+            if (!isOfCollection && !wanted.Mask.Concat(wanted.ExcludeColumns).Contains(name))
                 found.Add(new Finding("unknown_column", $"'{name}' names no copied collection",
                     "name a field as COLLECTION.PATH or DATABASE.COLLECTION.PATH"));
-            else if (!samples.Exists(it => pattern.Names(it.Collection, it.Path)))
+            else if (isOfCollection && !samples.Exists(it => pattern.Names(it.Collection, it.Path)))
                 found.Add(new Finding("unknown_field", $"none of the first documents has the field '{name}'",
                     "correct it, unless other documents have it")
                 { Severity = Severity.Hint });

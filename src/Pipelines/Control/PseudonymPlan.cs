@@ -70,7 +70,8 @@ internal sealed class PseudonymPlan(
         _ = PseudonymKey.Of(_after, sink.Given);
         foreach (var table in tables.Where(Changes).Union(tables.Except(written)).Where(it => it.Obstacle is null))
             _ = rules.ConditionOf(_after.Apply(table.Published));
-        found.AddRange(tables.Where(it => it.Obstacle is null).SelectMany(it => _after.ObstaclesOf(it.Published))
+        found.AddRange(tables.Where(it => it is { Obstacle: null, IsCollection: false })
+            .SelectMany(it => _after.ObstaclesOf(it.Published))
             .Select(problem => new Finding(Impossible, problem, PseudonymLimits.Fix)));
         var excluded = _after.Decided is null ? ColumnsWhere(tables, _after.Excludes) : [];
         if (excluded.Count > 0)

@@ -107,18 +107,17 @@ internal sealed class SourceSurvey(ConnectorPlugins plugins, ConnectorConfig cap
                 SuggestionFor(name, names)
                 ?? $"name a table as TABLE or SCHEMA.TABLE. The source has {NameList.Of(names)}"));
         var columns = selected.SelectMany(table => table.Columns, (table, it) => $"{table.Listed}.{it.Name}").ToList();
-        if (!HasDocuments)
-            found.AddRange([.. Unknown("the mask", given.Mask),
-                .. Unknown("the excluded column", given.ExcludeColumns)]);
+        found.AddRange(Unknown("the mask", given.Mask).Concat(Unknown("the excluded column", given.ExcludeColumns)));
         if (selected.Count == 0 && !found.Exists(finding => finding.Name == "unknown_table"))
             found.Add(new Finding("no_tables", "the source has no table to copy that its user can see",
                 "check the database's name, --tables and --exclude, and grant SELECT on the tables"));
         return found;
 
         IEnumerable<Finding> Unknown(string subject, IEnumerable<string> list) =>
-            TableSelection.Unmatched(list, columns, TableSelection.ColumnParts).Select(name => new Finding(
-                "unknown_column", $"{subject} '{name}' matches no column of the copied tables",
-                "name a column as TABLE.COLUMN or SCHEMA.TABLE.COLUMN"));
+            TableSelection.Unmatched(list, columns, TableSelection.ColumnParts)
+                .Where(name => !selected.Exists(table => table.MayHaveField(name))).Select(name => new Finding(
+                    "unknown_column", $"{subject} '{name}' matches no column of the copied tables",
+                    "name a column as TABLE.COLUMN or SCHEMA.TABLE.COLUMN"));
     }
 
     private static string? SuggestionFor(string misspelt, IEnumerable<string> tables) =>

@@ -77,9 +77,6 @@ internal sealed partial class SinkTarget
     private bool SavesReplacedRows(string table, CopyOrder order)
     {
         var hidden = new TableSelection(_context.Capture);
-        if (_context.Source?.HasDocuments == true)
-            return order.Of(table).MayHaveLostRows && !hidden.RulesOfFields(table).Any()
-                && !_context.Config.Given.ContainsKey(PipelineSettings.PseudonymsProperty);
         return order.Of(table).MayHaveLostRows && Rules.Known.Of(table)?.Names.Any(IsHidden) != true;
 
         bool IsHidden(string column) =>

@@ -20,10 +20,11 @@ internal sealed class ExtraRowLog(TargetContext context, JournalTable table)
     private const int RetentionDays = 30;
     public const string KeptFinding = "rows_kept";
 
-    private string? _refusal;
+    private string? _refusal =
+        context.HidesFieldsOf(table.FullName) ? "they may be older than a rule that hides a field" : null;
 
     /// <summary>How much more may be saved.</summary>
-    public long FreeBytes { get; private set; } = MaxMebibytes << 20;
+    public long FreeBytes { get; private set; } = context.HidesFieldsOf(table.FullName) ? 0 : MaxMebibytes << 20;
 
     /// <summary>How many rows the topic has got.</summary>
     public long Saved { get; private set; }

@@ -73,6 +73,11 @@ internal sealed record TargetContext(ConnectorConfig Config, ConnectorConfig Cap
     /// <summary>Whether the allow list leaves a table's column out, so that no policy for drops keeps it.</summary>
     public Func<string, string, bool> Excludes { get; init; } = (_, _) => false;
 
+    /// <summary>Whether a rule may hide fields of a collection. Old rows may have their clear values.</summary>
+    public bool HidesFieldsOf(string table) => Source?.HasDocuments == true
+        && (Config.Given.ContainsKey(PipelineSettings.PseudonymsProperty)
+            || new TableSelection(Capture).RulesOfFields(table).Any());
+
     public DeletionRule Deletions => DeletionRule.Of(Config, Capture);
 
     public KeptData Kept => field ??= new(this);

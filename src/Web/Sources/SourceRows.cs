@@ -1,6 +1,7 @@
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Products;
-using Millrace.Pipelines.Rules;
+using Millrace.Pipelines.Rules.Documents;
+using Millrace.Pipelines.Rules.Plans;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Moments;
 using Millrace.Streams.Queries;
@@ -26,8 +27,9 @@ internal sealed class SourceRows(SourceMeeting meeting, SourceScheme scheme) : I
             var decoder = new ChangeDecoder(table with { Misfits = [] }, scheme.HasDocuments) { IsOfCopy = true };
             var values = new ChangeValues { NeedsOnlyNames = true };
             var described = (await meeting.View.DescribeAsync([viewed], cancellation))[0];
-            var filter = new TableRules(scheme, meeting.Source.Pipeline.AsSink()).ConditionOf(described);
-            await foreach (var events in meeting.View.ReadAsync(viewed, filter, cancellation))
+            var plan = new TablePlans(meeting.Source.Pipeline.AsSink(), scheme);
+            var view = plan.Documents is { } rules ? new DocumentView(meeting.View, rules, tables: []) : meeting.View;
+            await foreach (var events in view.ReadAsync(viewed, plan.Tables.ConditionOf(described), cancellation))
             {
                 foreach (var read in events)
                 {

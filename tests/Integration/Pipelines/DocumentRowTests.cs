@@ -10,8 +10,8 @@ namespace Millrace.Integration.Pipelines;
 public sealed class DocumentRowTests(DocumentServers servers) : IClassFixture<DocumentServers>
 {
     private const string Order = """
-        {_id: ObjectId('65a000000000000000000001'), total: NumberDecimal('19.90'), at: ISODate('2021-03-04T05:06:07Z'),
-         tags: ['a']}
+        {_id: ObjectId('65a000000000000000000001'), total: NumberDecimal('19.90'), tags: ['a'],
+         at: ISODate('2021-03-04T05:06:07.123Z')}
         """;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -35,14 +35,16 @@ public sealed class DocumentRowTests(DocumentServers servers) : IClassFixture<Do
             foreach (var n in Enumerable.Range(0, ids.Length).Where(_ => random.Next(2) == 0))
             {
                 var id = new BsonDocument("_id", new BsonDocument("$eq", ids[n]));
-                await (random.Next(5) == 0 ? (Task)source.Things.DeleteOneAsync(id, Token)
-                    : source.Things.ReplaceOneAsync(id, Next(n, round), new ReplaceOptions { IsUpsert = true }, Token));
+                await source.Things.DeleteOneAsync(id, Token);
+                if (random.Next(5) > 0)
+                    await source.Things.InsertOneAsync(Next(n, round), null, Token);
             }
+            await source.UpdateAsync($"{{n: {{$mod: [5, {round}]}}}}", "{$inc: {price: 1}, $unset: {f4: 1}}");
         }
         await source.VerifyAsync();
 
-        Assert.Equal((await source.FindAsync()).OrderBy(it => it["n"]),
-            (await store.Documents()).Select(BsonDocument.Parse).OrderBy(it => it["n"]));
+        Assert.Equal((await source.FindAsync()).OrderBy(it => it["n"]).Select(it => it.ToJson()),
+            (await store.Documents()).Select(BsonDocument.Parse).OrderBy(it => it["n"]).Select(it => it.ToJson()));
         foreach (var field in (string[])["price", "cost"])
             Assert.Equal((await source.FindAsync($"{{{field}: {{$gt: 10}}}}")).Select(it => $"{it["n"]}").Order(),
                 (await store.Above(field, 10)).Order());
@@ -72,13 +74,13 @@ public sealed class DocumentRowTests(DocumentServers servers) : IClassFixture<Do
         await source.InsertAsync("{n: 2, day: 'abc', stock: 7}");
         await source.VerifyAsync();
         Assert.Equal(["2"], await store.Above("stock", 6));
-        Assert.DoesNotContain("cannot hold", await source.RunAsync(0, "history"));
+        Assert.DoesNotContain("wider_value", await source.RunAsync(0, "status", "-o", "json"));
 
         await source.InsertAsync("{n: 3, price: 10.99}", "{n: 4, price: 0.5}");
         await source.VerifyAsync();
         Assert.Equal(["3"], await store.Above("price", 10));
         Assert.Equal(types, $"{await store.TypeOf("price")} {await store.TypeOf("day")} {await store.TypeOf("fees")}");
-        Assert.Contains("cannot hold", await source.RunAsync(0, "history"));
+        Assert.Contains("wider_value", await source.RunAsync(0, "status", "-o", "json"));
         await source.RunAsync(0, "status");
         await source.RunAsync(0, "delete");
     }
@@ -168,11 +170,11 @@ public sealed class DocumentRowTests(DocumentServers servers) : IClassFixture<Do
         await source.DeleteAsync("{}");
         await source.VerifyAsync();
 
-        var lines = await ConsumeAsync();
-        var records = lines.Split('\n').Where(it => it.StartsWith('{')).Select(it => JsonNode.Parse(it)!).ToList();
-        Assert.All(records, it => Assert.Equal("""{"_id":"65a000000000000000000001"}""", it["key"]?.ToJsonString()));
-        Assert.Equal(["r 19.90 2021-03-04T05:06:07Z", "u 3 2021-03-04T05:06:07Z", "d"],
-            records.Select(it => it["value"]).OfType<JsonNode>()
+        var records = (await ConsumeAsync()).Split('\n').Where(it => it.StartsWith('{')).Select(it => it.Split('\t'));
+        Assert.All(records, it => Assert.Equal("""{"_id":"65a000000000000000000001"}""", it[0]));
+        Assert.Equal(["r 19.90 2021-03-04T05:06:07.123Z", "u 3 2021-03-04T05:06:07.123Z", "d"],
+            records.Where(it => it[^1].Contains("\"op\"", StringComparison.Ordinal))
+                .Select(it => JsonNode.Parse(it[^1])!)
                 .Select(it => $"{it["op"]} {it["after"]?["total"]} {it["after"]?["at"]}".TrimEnd()));
 
         const string Id = """{"$oid": "65a000000000000000000001"}""";
@@ -181,7 +183,7 @@ public sealed class DocumentRowTests(DocumentServers servers) : IClassFixture<Do
         await source.RunAsync(0, "delete");
 
         Task<string> ConsumeAsync() => PipelineCommands.RunAsync(0, "consume", $"{source.Name}.{source.Name}.things",
-            "--exit", "--json", "--bootstrap", source.Server.Bootstrap);
+            "--exit", "--bootstrap", source.Server.Bootstrap);
     }
 
     [Fact]

@@ -117,7 +117,8 @@ public sealed class FieldRuleTests(Servers databases, DocumentServers servers) :
             await source.UpdateAsync($"{{_id: {id}}}", $"{{$set: {{{Fields()}}}}}");
         await source.VerifyAsync();
 
-        Assert.Equal((await source.FindAsync(query)).OrderBy(it => it["_id"]), await target.Documents());
+        Assert.Equal((await source.FindAsync(query)).OrderBy(it => it["_id"]).Select(it => it.ToJson()),
+            (await target.Documents()).Select(it => it.ToJson()));
         await source.RunAsync(0, "delete");
 
         string Any() => values[random.Next(values.Length)];
@@ -132,11 +133,12 @@ public sealed class FieldRuleTests(Servers databases, DocumentServers servers) :
         var source = await OfAsync(servers);
         await using var target = await StartAsync("mongodb", source);
         await source.InsertAsync("{_id: 1, born: ISODate('1980-05-06T07:00:00Z'), a: {b: 1}}");
-        Assert.Contains("names no copied collection", await PlanAsync(1, "--mask", "thing.born"));
+        Assert.Contains("matches no column", await PlanAsync(2, "--mask", "thing.born"));
+        Assert.Contains("names no copied collection", await PlanAsync(2, "--pseudonym", "thing.born:year"));
         Assert.Contains("none of the first documents has the field", await PlanAsync(0, "--mask", "things.a.c"));
         Assert.DoesNotContain("none of the first", await PlanAsync(0, "--mask", $"{source.Name}.things.a.b"));
-        Assert.Contains("which is its key", await PlanAsync(1, "--exclude-columns", "things.*"));
-        Assert.Contains("which is hidden", await PlanAsync(1, "--mask", "things.a", "--where", "things:a.b = 1"));
+        Assert.Contains("which is its key", await PlanAsync(2, "--exclude-columns", "things.*"));
+        Assert.Contains("which is hidden", await PlanAsync(2, "--mask", "things.a", "--where", "things:a.b = 1"));
 
         await source.ReplicateAsync(target.Url, [.. Newest, "--pseudonym", "things.born:year"]);
         await source.VerifyAsync();

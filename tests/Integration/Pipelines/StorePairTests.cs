@@ -82,8 +82,6 @@ public sealed class StorePairTests(Servers servers)
             id => BsonDocument.Parse($"{{_id: {id}, total: {id}.5, address: {{city: 'Ulm'}}}}"))], null, Token);
         await orders.Indexes.CreateOneAsync(new CreateIndexModel<BsonDocument>("{total: -1}"), null, Token);
         var url = $"mongodb://127.0.0.1:{mongo.Port}";
-        Assert.Contains("needs a source with columns",
-            await server.RunAsync(2, "replicate", $"{url}/shop", $"{url}/copy", "--mask", "orders.total"));
         await Postgres.SqlAsync(_name, """
             CREATE TABLE orders (_id int PRIMARY KEY);
             CREATE TRIGGER twice BEFORE UPDATE ON orders FOR EACH ROW

@@ -31,6 +31,9 @@ internal sealed class DocumentPlan(PseudonymRules pseudonyms, TableRules tables,
         new DocumentRules(name, new FieldRules(pseudonyms.Options, name), tables.ConditionIn(name), keyOf) is
         { IsEmpty: false } rules ? rules : null);
 
+    /// <summary>Whether the target gets anything else than a collection's own events.</summary>
+    public bool Concerns(string table) => HasRows || RulesOf(table) is not null;
+
     /// <summary>A collection as the target has it.</summary>
     /// <param name="table">Null unless <see cref="HasTables"/>.</param>
     public DescribedTable Describe(DescribedTable collection, CollectionTable? table) =>

@@ -35,7 +35,7 @@ internal sealed class DocumentRunner(DocumentPlan plan)
     /// <summary>Returns null for an entry that changes no single document, or that the plan leaves as it is.</summary>
     public DocumentChange? Read(ChangeEntry entry)
     {
-        if (entry.Table is not { FullName: var table } || !(plan.HasRows || plan.RulesOf(table) is not null))
+        if (entry.Table is not { FullName: var table } || !plan.Concerns(table))
             return null;
         var envelope = _values.ValueOf(entry).Value;
         if (envelope.Struct?["op"].Text == "t")

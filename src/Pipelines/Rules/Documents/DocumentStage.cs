@@ -91,7 +91,8 @@ internal sealed class DocumentStage(DocumentPlan plan, RuleSession session)
             ChangesOf = (table, token) => view.Shown(order.ChangesOf(table, token), table),
 
             // A watermark is a key of the source, and the journal's changes follow it as they are.
-            Limit = order.Limit is { } limit ? limit with { Tables = new Dictionary<string, Watermark?>() } : null,
+            Limit = order.Limit is not { } limit ? null
+                : limit with { Tables = limit.Tables.Where(it => !plan.Concerns(it.Key)).ToDictionary() },
         };
     }
 

@@ -52,6 +52,8 @@ internal sealed record FieldType(FieldTypes Flag, string Name, Schema Schema)
     /// <summary>A field with a schema that events can state, for a target whose rows need not be alike.</summary>
     public static DocumentField Declared(DocumentField field)
     {
+        if (field.Schema.Logical.Kind == LogicalKind.Timestamp)
+            return new(field.Name, SchemaTypes.ZonedTimestamp.AsOptional(), Value.Of(field.Text));
         if (!field.IsDecimal)
             return field;
         var number = ExactNumber.Parse($"{field.Value}");

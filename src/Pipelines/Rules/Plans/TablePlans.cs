@@ -62,7 +62,7 @@ internal sealed class TablePlans(
     /// <summary>Whether a session needs no stage. Without rules, a target may still have tables with former casts.
     /// </summary>
     public bool IsEmpty => Tables.All.IsEmpty && Pseudonyms.IsEmpty && ModeOf is null && Casts is null
-        && Documents is null;
+        && (Documents is null || target is null);
 
     /// <summary>Whether a table's plan can have casts, row ids or cascades.</summary>
     public bool ReshapesRows => CastsVersions

@@ -36,11 +36,11 @@ public sealed partial class RuleNeedsTests
 
     /// <summary>What the manual offers, which includes all that release 0.6.0 has accepted.</summary>
     [Theory]
-    [InlineData("--where", "postgresql mysql mariadb", "*")]
+    [InlineData("--where", "postgresql mysql mariadb mongodb", "*")]
     [InlineData("--rename", "*", "*")]
-    [InlineData("--pseudonym", "postgresql mysql mariadb", "*")]
-    [InlineData("--allow-columns", "postgresql mysql mariadb", "*")]
-    [InlineData("--mask", "postgresql mysql mariadb sqlserver", "*")]
+    [InlineData("--pseudonym", "postgresql mysql mariadb mongodb", "*")]
+    [InlineData("--allow-columns", "postgresql mysql mariadb mongodb", "*")]
+    [InlineData("--mask", "*", "*")]
     [InlineData("--row-ids", "postgresql mysql mariadb", "clickhouse iceberg")]
     [InlineData("--follow-cascades", "mysql mariadb", "clickhouse iceberg")]
     [InlineData("--order-by", "postgresql mysql mariadb", "clickhouse")]
@@ -48,17 +48,19 @@ public sealed partial class RuleNeedsTests
     [InlineData("--apply-sessions", "postgresql mysql mariadb", "postgresql")]
     [InlineData("--table-prefix", "mongodb sqlserver", "clickhouse iceberg postgresql mysql mariadb",
         "*>clickhouse *>iceberg postgresql>mysql postgresql>mariadb mysql>postgresql mariadb>postgresql")]
-    [InlineData("--mode", "postgresql mysql mariadb", "clickhouse iceberg postgresql mysql mariadb")]
-    [InlineData("--source-name", "postgresql mysql mariadb", "clickhouse iceberg postgresql mysql mariadb")]
+    [InlineData("--mode", "postgresql mysql mariadb", "clickhouse iceberg postgresql mysql mariadb",
+        "mongodb>clickhouse mongodb>iceberg")]
+    [InlineData("--source-name", "postgresql mysql mariadb", "clickhouse iceberg postgresql mysql mariadb",
+        "mongodb>clickhouse mongodb>iceberg")]
     [InlineData("--cast", "postgresql mysql mariadb", "clickhouse iceberg bigquery snowflake mysql mariadb",
-        "mysql>postgresql mariadb>postgresql")]
+        "mysql>postgresql mariadb>postgresql mongodb>*")]
     public void TheManualsPairsHaveARule(string option, string sources, string targets, string further = "")
     {
         foreach (var pair in Pairs.Where(it => !it.IsStream))
         {
             var (source, target) = (pair.Source.Name, pair.Target.Name);
             var isExpected = (Has(sources, source) && Has(targets, target)) || Has(further, $"{source}>{target}")
-                || Has(further, $"*>{target}");
+                || Has(further, $"*>{target}") || Has(further, $"{source}>*");
             var refusal = RefusalOf(pair, PairSettings.Usual, [option]);
             Assert.True(isExpected == (refusal is null), $"{source} to {target}: {refusal?.Problem ?? "accepted"}");
         }
