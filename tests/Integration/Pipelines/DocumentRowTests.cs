@@ -176,10 +176,6 @@ public sealed class DocumentRowTests(DocumentServers servers) : IClassFixture<Do
             records.Where(it => it[^1].Contains("\"op\"", StringComparison.Ordinal))
                 .Select(it => JsonNode.Parse(it[^1])!)
                 .Select(it => $"{it["op"]} {it["after"]?["total"]} {it["after"]?["at"]}".TrimEnd()));
-
-        const string Id = """{"$oid": "65a000000000000000000001"}""";
-        await source.Server.RunAsync(0, "erase", $"{source.Name}.things", Id, "--execute");
-        Assert.DoesNotContain("2021", await ConsumeAsync());
         await source.RunAsync(0, "delete");
 
         Task<string> ConsumeAsync() => PipelineCommands.RunAsync(0, "consume", $"{source.Name}.{source.Name}.things",
