@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
+using Millrace.Integration.Sinks.Relays;
 using Millrace.Integration.Sinks.Stores;
+using Millrace.Shared;
 using MongoDB.Bson;
 using MongoDB.Driver;
 using static Millrace.Integration.Pipelines.DocumentPipeline;
@@ -160,7 +162,9 @@ public sealed class DocumentRowTests(DocumentServers servers) : IClassFixture<Do
     [Fact]
     public async Task AStreamHasPlainRows()
     {
-        var source = await OfAsync(servers);
+        await using var server = await MillraceServer.Start(
+            "--set", "log.cleaner.backoff.ms=200", "--set", "log.segment.delete.delay.ms=1000");
+        var source = new DocumentPipeline(servers.Mongo ??= await StoreTarget.StartAsync(new MongoTarget()), server);
         await source.InsertAsync(Order);
         await source.Server.RunAsync(0, ["stream", source.Url, "--name", source.Name, .. Newest]);
         await source.VerifyAsync();
@@ -176,10 +180,36 @@ public sealed class DocumentRowTests(DocumentServers servers) : IClassFixture<Do
             records.Where(it => it[^1].Contains("\"op\"", StringComparison.Ordinal))
                 .Select(it => JsonNode.Parse(it[^1])!)
                 .Select(it => $"{it["op"]} {it["after"]?["total"]} {it["after"]?["at"]}".TrimEnd()));
+
+        const string Id = """{"$oid": "65a000000000000000000001"}""";
+        await source.Server.RunAsync(0, "erase", $"{source.Name}.things", Id, "--execute");
+        Assert.DoesNotContain("2021", await ConsumeAsync());
         await source.RunAsync(0, "delete");
 
         Task<string> ConsumeAsync() => PipelineCommands.RunAsync(0, "consume", $"{source.Name}.{source.Name}.things",
             "--exit", "--bootstrap", source.Server.Bootstrap);
+    }
+
+    [Fact]
+    public async Task AWebhookGetsPlainRows()
+    {
+        await using var receiver = await new HttpTarget().StartAsync();
+        var source = await OfAsync(servers);
+        await source.InsertAsync(Order, "{_id: 5}");
+        await source.ReplicateAsync($"{receiver.Url}/hook", [.. Newest, "--exclude-columns", "things.tags"]);
+        await source.RunAsync(0, "wait");
+        await source.UpdateAsync("{}", "{$set: {total: 'none'}}");
+        await source.DeleteAsync("{_id: 5}");
+        await source.RunAsync(0, "wait");
+
+        var received = new ReceivedTables();
+        foreach (var request in receiver.Accepted.Where(it => it.Method == "POST"))
+            received.Apply(request.Body);
+        var row = Assert.Single(received.RowsOf(Assert.Single(received.Names)));
+        Assert.Equal(["_document", "_id", "at", "total"], row.Keys.Order(StringComparer.Ordinal));
+        Assert.Equal("65a000000000000000000001 2021-03-04T05:06:07.123Z none",
+            $"{row["_id"]} {row["at"]} {row["total"]}");
+        await source.RunAsync(0, "delete");
     }
 
     [Fact]
