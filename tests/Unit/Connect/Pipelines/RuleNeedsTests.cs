@@ -36,11 +36,11 @@ public sealed partial class RuleNeedsTests
 
     /// <summary>What the manual offers, which includes all that release 0.6.0 has accepted.</summary>
     [Theory]
-    [InlineData("--where", "postgresql mysql mariadb sqlserver", "*")]
+    [InlineData("--where", "*", "*")]
     [InlineData("--rename", "*", "*")]
-    [InlineData("--pseudonym", "postgresql mysql mariadb sqlserver", "*", "", "sqlserver>http sqlserver>https")]
-    [InlineData("--allow-columns", "postgresql mysql mariadb sqlserver", "*", "", "sqlserver>http sqlserver>https")]
-    [InlineData("--mask", "postgresql mysql mariadb sqlserver", "*")]
+    [InlineData("--pseudonym", "*", "*", "", "sqlserver>http sqlserver>https")]
+    [InlineData("--allow-columns", "*", "*", "", "sqlserver>http sqlserver>https")]
+    [InlineData("--mask", "*", "*")]
     [InlineData("--row-ids", "postgresql mysql mariadb sqlserver", "clickhouse iceberg")]
     [InlineData("--follow-cascades", "mysql mariadb", "clickhouse iceberg")]
     [InlineData("--order-by", "postgresql mysql mariadb sqlserver", "clickhouse")]
@@ -48,10 +48,12 @@ public sealed partial class RuleNeedsTests
     [InlineData("--apply-sessions", "postgresql mysql mariadb", "postgresql")]
     [InlineData("--table-prefix", "mongodb mongodb+srv sqlserver", "clickhouse iceberg postgresql mysql mariadb",
         "*>clickhouse *>iceberg postgresql>mysql postgresql>mariadb mysql>postgresql mariadb>postgresql")]
-    [InlineData("--mode", "postgresql mysql mariadb sqlserver", "clickhouse iceberg postgresql mysql mariadb")]
-    [InlineData("--source-name", "postgresql mysql mariadb sqlserver", "clickhouse iceberg postgresql mysql mariadb")]
+    [InlineData("--mode", "postgresql mysql mariadb sqlserver", "clickhouse iceberg postgresql mysql mariadb",
+        "mongodb>clickhouse mongodb>iceberg")]
+    [InlineData("--source-name", "postgresql mysql mariadb sqlserver", "clickhouse iceberg postgresql mysql mariadb",
+        "mongodb>clickhouse mongodb>iceberg")]
     [InlineData("--cast", "postgresql mysql mariadb sqlserver", "clickhouse iceberg bigquery snowflake mysql mariadb",
-        "mysql>postgresql mariadb>postgresql sqlserver>postgresql")]
+        "mysql>postgresql mariadb>postgresql sqlserver>postgresql mongodb>*")]
     public void TheManualsPairsHaveARule(
         string option, string sources, string targets, string further = "", string but = "")
     {
@@ -59,7 +61,7 @@ public sealed partial class RuleNeedsTests
         {
             var (source, target) = (pair.Source.Name, pair.Target.Name);
             var isExpected = (Has(sources, source) && Has(targets, target)) || Has(further, $"{source}>{target}")
-                || Has(further, $"*>{target}");
+                || Has(further, $"*>{target}") || Has(further, $"{source}>*");
             isExpected &= !Has(but, $"{source}>{target}");
             var refusal = RefusalOf(pair, PairSettings.Usual, [option]);
             Assert.True(isExpected == (refusal is null), $"{source} to {target}: {refusal?.Problem ?? "accepted"}");
