@@ -3,7 +3,6 @@ using Millrace.Integration.Sinks.Relays;
 using Millrace.Integration.Sinks.Stores;
 using Millrace.Shared;
 using MongoDB.Bson;
-using MongoDB.Driver;
 using static Millrace.Integration.Pipelines.DocumentPipeline;
 
 namespace Millrace.Integration.Pipelines;

@@ -46,7 +46,7 @@ public sealed partial class RuleNeedsTests
     [InlineData("--order-by", "postgresql mysql mariadb sqlserver", "clickhouse")]
     [InlineData("--partition-by", "postgresql mysql mariadb sqlserver", "clickhouse iceberg")]
     [InlineData("--apply-sessions", "postgresql mysql mariadb", "postgresql")]
-    [InlineData("--table-prefix", "mongodb mongodb+srv sqlserver", "clickhouse iceberg postgresql mysql mariadb",
+    [InlineData("--table-prefix", "mongodb sqlserver", "clickhouse iceberg postgresql mysql mariadb",
         "*>clickhouse *>iceberg postgresql>mysql postgresql>mariadb mysql>postgresql mariadb>postgresql")]
     [InlineData("--mode", "postgresql mysql mariadb sqlserver", "clickhouse iceberg postgresql mysql mariadb",
         "mongodb>clickhouse mongodb>iceberg")]
@@ -59,7 +59,7 @@ public sealed partial class RuleNeedsTests
     {
         foreach (var pair in Pairs.Where(it => !it.IsStream))
         {
-            var (source, target) = (pair.Source.Name, pair.Target.Name);
+            var (source, target) = (pair.Source.Name.Split('+')[0], pair.Target.Name);
             var isExpected = (Has(sources, source) && Has(targets, target)) || Has(further, $"{source}>{target}")
                 || Has(further, $"*>{target}") || Has(further, $"{source}>*");
             isExpected &= !Has(but, $"{source}>{target}");
@@ -91,7 +91,7 @@ public sealed partial class RuleNeedsTests
     [Theory]
     [InlineData("mariadb", "redis", "--mode", "a target that can scan its rows")]
     [InlineData("postgresql", "clickhouse", "--follow-cascades", "unlogged cascades, and postgresql:// has none")]
-    [InlineData("mongodb", "postgresql", "--mask", "a source with columns")]
+    [InlineData("mongodb", "postgresql", "--mode", "a target that can take documents as typed rows")]
     [InlineData("postgresql", "redis", "--row-ids", "a target that can find rows by any column, which Redis cannot")]
     public void ARefusalNamesWhatIsMissing(string source, string target, string option, string lack) =>
         Assert.Contains(lack, RefusalOf(PairOf(source, target), PairSettings.Usual, [option])?.Problem);
