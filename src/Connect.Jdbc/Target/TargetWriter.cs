@@ -165,7 +165,8 @@ internal sealed class TargetWriter
     public CopyReason? CopyReasonAfter(Migration migration) =>
         VersionTables.Concerns(Database, migration) ? null : _streamed.CopyReasonAfter(migration);
 
-    public bool LacksDetailsAfter(Migration migration) => _streamed.LacksDetailsAfter(migration);
+    public bool LacksDetailsAfter(Migration migration) =>
+        !VersionTables.Concerns(Database, migration) && _streamed.LacksDetailsAfter(migration);
 
     public Precedence PrecedenceOf(Migration migration) => Database.HasTransactionalDdl || _migrator is null
         ? Precedence.None : _streamed.PrecedenceOf(Database.Settings.Casts.Apply(migration));

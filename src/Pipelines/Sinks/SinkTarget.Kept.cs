@@ -30,12 +30,25 @@ internal sealed partial class SinkTarget
         var columns = Tables is not { } tables || !AppliesTruncates(table) ? null
             : await tables.UsersColumnsAsync(WithNotes(_records.Describe(described), table), cancellation);
         order.Progress.Advance(table.FullName, 0);
+        if (order.Of(table.FullName) is { Rows: not null, MayHaveUsersRows: true } && AppliesTruncates(table))
+            await TakeWaitingDropsAsync(table, order, cancellation);
         var retention = await Rules.Drops.RetentionAsync(Owned(table), columns, order, cancellation);
         ReportUsersColumns(table, columns);
         var keepsRows = retention.KeepsRows || await KeepsUsersRowsAsync(described, retention, order, cancellation);
         var wanted = WithNotes(_records.Describe(described), table) with { RetainedColumns = retention.Columns };
         await RequireNoObstacleAsync(table, wanted, isInPlace: keepsRows || retention.Columns is not [], cancellation);
         return keepsRows ? retention with { KeepsRows = true } : retention;
+    }
+
+    /// <summary>A wider value orders its collection's copy before the target has seen a later drop.</summary>
+    private async Task TakeWaitingDropsAsync(JournalTable table, CopyOrder order, CancellationToken cancellation)
+    {
+        await foreach (var changes in order.ChangesOf(table.FullName, cancellation))
+        {
+            var drops = changes.Where(it => _records.Convert(table, it.Record).Record?.Kind == ChangeKind.Truncate);
+            foreach (var drop in drops)
+                await _context.Kept.FollowsTruncateAsync(table, drop.Record, cancellation);
+        }
     }
 
     /// <summary>Call it when a migration is taken, also if the target keeps the columns that it drops.</summary>

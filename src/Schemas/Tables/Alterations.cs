@@ -43,7 +43,7 @@ internal enum Alterations
     /// <summary>Rows leave the table without events, as when a partition is dropped, detached or exchanged.</summary>
     DropPartition = 1 << 16,
 
-    /// <summary>A statement truncates a partition, or makes one of a table, without events.</summary>
+    /// <summary>A statement truncates or reorganizes a partition, or makes one of a table, without events.</summary>
     ReplacePartition = 1 << 17,
 
     /// <summary>Only reading the rows shows what has become of them.</summary>

@@ -78,6 +78,6 @@ internal static partial class MigrationDifference
 
     private static Alterations If(bool condition, Alterations alteration) => condition ? alteration : Alterations.None;
 
-    [GeneratedRegex(@"\Arows of (TRUNCATE|CONVERT TABLE)")]
+    [GeneratedRegex(@"\Arows of (TRUNCATE|REORGANIZE|CONVERT TABLE)")]
     private static partial Regex ReplacingClause();
 }

@@ -16,6 +16,9 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
 
     /// <summary>For the given keys that may mean another one: that key.</summary>
     private readonly Dictionary<string, string> _otherReadings = [];
+    /// <summary>The given keys that are extended JSON, as they were typed.</summary>
+    private readonly HashSet<string> _spelt = [];
+
     private int _searchedIds;
 
     /// <summary>Those of a plain topic are compared as they are spelt.</summary>
@@ -50,6 +53,8 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
             var texts = named.Length == parts.Length ? named : parts;
             var id = RowEvent.IdOf(texts.Select((text, at) => Values.Of(key.ElementAtOrDefault(at) ?? "", text)));
             Given.Add(id);
+            if (Values.AreOfDocuments && texts is [['{', ..]])
+                _spelt.Add(RowEvent.IdOf(texts));
             if (texts is [var only] && Values.OtherReadingOf(only) is { } other)
                 _otherReadings[id] = RowEvent.IdOf([other]);
         }
@@ -59,6 +64,10 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
         static string? ValueOf(string column, string[] values) =>
             Array.Find(values, it => it.StartsWith($"{column}=", StringComparison.Ordinal))?[(column.Length + 1)..];
     }
+
+    /// <summary>A target's key and its pseudonym keep an _id's type, which a comparison by value drops.</summary>
+    public RowLink WithSpellings(RowLink link) =>
+        link.Ids == Given ? link with { Ids = [.. Given, .. _spelt] } : link;
 
     public RowEvent EventOf(ReadRecord record, string topic) => new(record, topic, key, Values);
 
@@ -117,7 +126,7 @@ internal sealed class ErasedTable(JournalTable? names, IReadOnlyList<string> key
         {
             // The topic may have events from before its pseudonyms, and a found key may be a pseudonym already.
             var links = Links.ConvertAll(
-                it => scanned.LinkOf(it) is { } own ? own with { Ids = [.. it.Ids, .. own.Ids] } : it);
+                it => scanned.LinkOf(WithSpellings(it)) is { } own ? own with { Ids = [.. it.Ids, .. own.Ids] } : it);
             var next = new RowSearch(links, isTable: names is not null, scanned.IsCompacted, first);
             await foreach (var (_, stored) in scanned.ScanAsync())
             {

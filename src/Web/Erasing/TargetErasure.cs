@@ -28,7 +28,8 @@ internal sealed class TargetErasure(
         {
             if (table.Names is not { FullName: var name } names)
                 continue;
-            var links = table.Links.Select(link => keys.LinkOf(name, link)).OfType<RowLink>().ToList();
+            var links = table.Links.Select(link => keys.LinkOf(name, table.WithSpellings(link)))
+                .OfType<RowLink>().ToList();
             linksByTable[name] = links;
             if (links.Count < table.Links.Count)
                 plan.Leave("rows", $"{target.Name}: {name}", "a key's column is shifted, cut or excluded there");

@@ -13,6 +13,8 @@ namespace Millrace.Web.Tracing;
 /// <param name="row">The schema of the rows or of their keys; null if it is not known.</param>
 internal sealed class KeyValues(Schema? row, bool areOfDocuments = false)
 {
+    public bool AreOfDocuments => areOfDocuments;
+
     public string Of(string column, string text) => areOfDocuments ? DocumentIds.Of(text)
         : row?.Fields?.FirstOrDefault(it => it.Name == column) is { } field
             ? ColumnValues.Of(field.Schema.Logical, text) : text;

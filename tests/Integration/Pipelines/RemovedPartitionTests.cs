@@ -37,7 +37,6 @@ public sealed class RemovedPartitionTests(PipelineServers servers, BinlogServers
     [Theory]
     [InlineData("clickhouse", Exchange)]
     [InlineData("postgresql", Exchange)]
-    [InlineData("postgresql", Reorganize)]
     [InlineData("postgresql", "ALTER TABLE ev DROP PARTITION p0")]
     public async Task ARemovalWaitsForConsent(string to, string sql)
     {
@@ -54,6 +53,20 @@ public sealed class RemovedPartitionTests(PipelineServers servers, BinlogServers
         await scene.CommandAsync(0, "alter", "--allow-drops");
         await scene.CommandAsync(0, "wait");
         Assert.Equal(await scene.SourceRowsAsync("ev"), await scene.TargetRowsAsync("ev"));
+    }
+
+    /// <summary>Most such statements only add values, and must not stop a pipeline.</summary>
+    [Theory]
+    [InlineData("clickhouse")]
+    [InlineData("postgresql")]
+    public async Task ReorganizedListsAreFollowedWithoutAStop(string to)
+    {
+        await using var scene = await StartAsync(to, "--compatibility=0.6");
+
+        await scene.ChangeAsync(Reorganize, "INSERT INTO ev VALUES (4)");
+
+        Assert.Equal(["id=3", "id=4"], await scene.SourceRowsAsync("ev"));
+        Assert.Equal(["id=3", "id=4"], await scene.TargetRowsAsync("ev"));
     }
 
     private async Task<MySqlScene> StartAsync(string to, string option)

@@ -76,7 +76,11 @@ internal sealed class DocumentStage(DocumentPlan plan, RuleSession session)
         {
             var before = _tables.All.GetValueOrDefault(names.FullName, CollectionTable.Empty);
             var retyped = Take(names, survey).RetypedSince(before);
-            orders[names.FullName] = order.Of(names.FullName) with { Rows = rows, ChangedColumns = retyped };
+            var given = order.Of(names.FullName);
+
+            // A load that continues an earlier attempt would keep that attempt's types.
+            var first = retyped is not [] && given.FirstLoad is { } load ? load with { Since = null } : given.FirstLoad;
+            orders[names.FullName] = given with { Rows = rows, ChangedColumns = retyped, FirstLoad = first };
         }
         foreach (var table in order.Tables)
             NoteCasts(table.Table.Names.FullName);
@@ -132,7 +136,10 @@ internal sealed class DocumentStage(DocumentPlan plan, RuleSession session)
             survey.ForgetTypes();
         else
             await AddAsync(order.ChangesOf(name, cancellation));
-        return (survey, await AddAsync(order.View.ReadAsync(table, condition: null, cancellation)));
+
+        // A count of later documents would hide a user's rows, or invent some.
+        var counted = table with { IsExact = order.Of(name).MayHaveUsersRows };
+        return (survey, await AddAsync(order.View.ReadAsync(counted, condition: null, cancellation)));
 
         async Task<long> AddAsync(IAsyncEnumerable<IReadOnlyList<ChangeEntry>> batches)
         {
