@@ -9,7 +9,6 @@ internal static class MongoErrors
     public const int HistoryLost = 286;
     public const int TooLarge = 10334;
     private const int Unauthorized = 13;
-    private const int SnapshotTooOld = 239;
     private const int AtlasRefusal = 8000;
 
     public static bool IsRefusal(MongoCommandException error) => error.Code is Unauthorized or AtlasRefusal;
@@ -34,7 +33,8 @@ internal static class MongoErrors
         MongoCommandException { Code: TooLarge } => new("a change event is larger than 16 MiB",
             "set cursor.oversize.handling.mode=split, which needs MongoDB 7.0, or choose a capture.mode with fewer "
             + "copies of the document", error),
-        MongoCommandException { Code: SnapshotTooOld } => new("a read has outlasted MongoDB's history of snapshots",
+        MongoCommandException { CodeName: "SnapshotTooOld" } => new(
+            "a read has outlasted MongoDB's history of snapshots",
             "raise minSnapshotHistoryWindowInSeconds. A pipeline's resync of the collection needs no snapshot", error),
         MongoCommandException command => new($"MongoDB refused a command: {command.ErrorMessage} ({command.CodeName})",
             "check cursor.pipeline and the snapshot filters; the connector needs MongoDB 6.0 or later", error),
