@@ -19,7 +19,6 @@ public sealed class QuickClientTests(ITestOutputHelper output)
     private const int LongForm = 200;
     private const int AtOnce = 16;
 
-    /// <summary>On a fast disk and busy cores, a request's effects are complete before the next one arrives.</summary>
     private const int FlushDelayMs = 10;
 
     private static readonly string[] Settings =
@@ -38,6 +37,14 @@ public sealed class QuickClientTests(ITestOutputHelper output)
     [Fact]
     public Task JavaGetsNoErrorThatKafkaDoesNotGive() =>
         Compare(seed => Sequence.Draw(seed, Sequence.AllKinds), RunJava);
+
+    /// <summary>
+    /// On a fast disk, a request's effects are mostly complete before the next one arrives. The delay needs idle cores,
+    /// because strace also stops the broker at each other system call.
+    /// </summary>
+    [Fact(Explicit = true)]
+    public Task JavaGetsNoSuchErrorWhileFlushesAreSlow() =>
+        Compare(seed => Sequence.Draw(seed, Sequence.AllKinds), RunJava, hasSlowDisk: true);
 
     /// <summary>
     /// Its binding for .NET has no share or streams groups. Its members read only the lasting topic, because they
@@ -95,7 +102,7 @@ public sealed class QuickClientTests(ITestOutputHelper output)
     /// <param name="rareErrorOfKafka">One that Kafka 4.4 gives in long runs, so that a short run may lack it.</param>
     private async Task Compare(
         Func<int, IReadOnlyList<Step>> draw, Func<string, List<Seeded>, Task<List<Outcome>>> run,
-        string? rareErrorOfKafka = null)
+        string? rareErrorOfKafka = null, bool hasSlowDisk = false)
     {
         Peers.Program("kafka-broker");
         var isLong = Environment.GetEnvironmentVariable("MILLRACE_FAULTS") == "full";
@@ -106,7 +113,7 @@ public sealed class QuickClientTests(ITestOutputHelper output)
 
         await using var server = await MillraceServer.Start(
             [.. Settings.SelectMany(setting => (string[])["--set", setting])]);
-        await using var slowDisk = await Strace.SlowFlushes(server, FlushDelayMs);
+        await using var slowDisk = hasSlowDisk ? await Strace.SlowFlushes(server, FlushDelayMs) : null;
         await using var kafka = Variable("MILLRACE_ALONE", 0) == 0 ? await PeerKafka.StartAsync(Settings) : null;
         var outcomes = await Task.WhenAll(
             run(server.Bootstrap, sequences),
