@@ -135,7 +135,8 @@ public sealed class PseudonymTests(PipelineServers servers) : IClassFixture<Pipe
             CREATE TABLE later (mrn citext PRIMARY KEY); INSERT INTO later VALUES ('A');
             ALTER TABLE later OWNER TO {_name}
             """);
-        Assert.Contains("--pseudonym '*.mrn:hmac'", await pipeline.UntilFailedAsync("which no command has seen"));
+        await pipeline.UntilFailedAsync("which no command has seen");
+        Assert.Contains("--pseudonym '*.mrn:hmac'", await pipeline.CommandAsync(1, "status"));
         await pipeline.CommandAsync(0, "alter", "--pseudonym", "*.mrn:hmac");
         await RequireAsync("later", Hmac(texts[0]));
 

@@ -37,6 +37,7 @@ public sealed class RemovedPartitionTests(PipelineServers servers, BinlogServers
     [Theory]
     [InlineData("clickhouse", Exchange)]
     [InlineData("postgresql", Exchange)]
+    [InlineData("postgresql", Reorganize)]
     [InlineData("postgresql", "ALTER TABLE ev DROP PARTITION p0")]
     public async Task ARemovalWaitsForConsent(string to, string sql)
     {
@@ -55,18 +56,18 @@ public sealed class RemovedPartitionTests(PipelineServers servers, BinlogServers
         Assert.Equal(await scene.SourceRowsAsync("ev"), await scene.TargetRowsAsync("ev"));
     }
 
-    /// <summary>Most such statements only add values, and must not stop a pipeline.</summary>
     [Theory]
     [InlineData("clickhouse")]
     [InlineData("postgresql")]
-    public async Task ReorganizedListsAreFollowedWithoutAStop(string to)
+    public async Task AListThatOnlyGainsValuesStopsNothing(string to)
     {
         await using var scene = await StartAsync(to, "--compatibility=0.6");
 
-        await scene.ChangeAsync(Reorganize, "INSERT INTO ev VALUES (4)");
+        await scene.ChangeAsync(
+            "ALTER TABLE ev REORGANIZE PARTITION p0 INTO (PARTITION p0 VALUES IN (1, 2, 5))",
+            "INSERT INTO ev VALUES (5)");
 
-        Assert.Equal(["id=3", "id=4"], await scene.SourceRowsAsync("ev"));
-        Assert.Equal(["id=3", "id=4"], await scene.TargetRowsAsync("ev"));
+        Assert.Equal(["id=1", "id=3", "id=5"], await scene.TargetRowsAsync("ev"));
     }
 
     private async Task<MySqlScene> StartAsync(string to, string option)
