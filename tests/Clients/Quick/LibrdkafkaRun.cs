@@ -109,6 +109,7 @@ internal sealed class LibrdkafkaRun(string bootstrap, IAdminClient admin, string
     private void Init(Step step)
     {
         var config = new ProducerConfig(Settings()) { TransactionalId = prefix + step.Client, LingerMs = step.Value };
+        config.TransactionTimeoutMs = 900_000; // On busy cores, a transaction stays open while groups settle.
         _producers[step.Client] = new ProducerBuilder<Null, string>(config).SetLogHandler((_, _) => { }).Build();
         _producers[step.Client].InitTransactions(Limit);
     }

@@ -131,6 +131,7 @@ public final class Sequences {
     private void init(Step step, KafkaProducer<String, String> former) {
         var own = new HashMap<>(settings);
         own.putAll(Map.of("transactional.id", prefix + step.client, "linger.ms", step.value));
+        own.put("transaction.timeout.ms", 900_000); // On busy cores, a transaction stays open while groups settle.
         var producer = new KafkaProducer<>(own, new StringSerializer(), new StringSerializer());
         producers.put(step.client, producer);
         try {

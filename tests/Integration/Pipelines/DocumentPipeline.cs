@@ -24,7 +24,8 @@ internal sealed class DocumentPipeline(MongoTarget mongo, MillraceServer server)
 
     public static async Task<DocumentPipeline> OfAsync(DocumentServers servers) => new(
         servers.Mongo ??= await StoreTarget.StartAsync(new MongoTarget()),
-        servers.Server ??= await MillraceServer.Start());
+        servers.Server ??= await MillraceServer.Start(
+            "--set", "log.cleaner.backoff.ms=200", "--set", "log.segment.delete.delay.ms=1000")); // for erasures
 
     public Task InsertAsync(params string[] documents) => Things.InsertManyAsync(documents.Select(BsonDocument.Parse));
 

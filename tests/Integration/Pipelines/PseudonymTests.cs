@@ -136,7 +136,7 @@ public sealed class PseudonymTests(PipelineServers servers) : IClassFixture<Pipe
             ALTER TABLE later OWNER TO {_name}
             """);
         await pipeline.UntilFailedAsync("which no command has seen");
-        Assert.Contains("--pseudonym '*.mrn:hmac'", await pipeline.CommandAsync(1, "status"));
+        Assert.Contains("--pseudonym \"*.mrn:hmac\"", await pipeline.CommandAsync(1, "status"));
         await pipeline.CommandAsync(0, "alter", "--pseudonym", "*.mrn:hmac");
         await RequireAsync("later", Hmac(texts[0]));
 
