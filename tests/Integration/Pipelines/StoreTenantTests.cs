@@ -238,7 +238,7 @@ public sealed class StoreTenantTests(Servers servers)
     {
         await target.QueryAsync("UPDATE t SET id = 9 WHERE _source = 'a'");
         await server.RunAsync(0, "pipeline", "resync", $"{_name}a");
-        await Poll.Until(() => server.Errors.Contains("before a copy deletes them", StringComparison.Ordinal),
+        await Poll.Until(() => server.Errors.Contains("that only the target had", StringComparison.Ordinal),
             () => server.Errors);
     }
 
