@@ -22,6 +22,9 @@ public static class ServerTopics
     public static bool NeedsTiering(string topic, string? schemaTopic) =>
         topic != schemaTopic && !IsInRestorePoint(topic) && !IsOfRunningProcesses(topic);
 
+    /// <summary>Whether the topic's readers need only the last record of each key, or the last records.</summary>
+    public static bool HasOnlyState(string topic) => IsInRestorePoint(topic) || IsOfRunningProcesses(topic);
+
     private static bool IsInRestorePoint(string topic) => topic is "__consumer_offsets" or "__share_group_state"
         or SourceOffsets or "millrace-connectors" or "millrace-sink-topics" or "millrace-sql-catalog";
 

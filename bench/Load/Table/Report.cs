@@ -108,7 +108,7 @@ internal sealed class Report
     {
         try
         {
-            if (File.ReadAllText($"{thread}/comm") is not (['C', '1' or '2', ' ', ..] or ".NET Tiered Com\n"))
+            if (File.ReadAllText($"{thread}/comm") is not (['C', '1' or '2', ' ', ..] or ".NET Tiered JIT\n"))
                 return 0;
             var fields = File.ReadAllText($"{thread}/stat").Split(") ")[^1].Split(' ');
             return fields[11..13].Sum(ticks => long.Parse(ticks, CultureInfo.InvariantCulture)) / 100.0;

@@ -58,6 +58,9 @@ public sealed partial record Compatibility
     /// <summary>Whether a webhook's new address gets a copy of the tables only on request.</summary>
     public bool MovesWebhookWithoutCopy => IsAtLeast(Release.V07);
 
+    /// <summary>Whether a stream only announces a constant default or a rename, and sends no row for it.</summary>
+    public bool AnnouncesNewColumns => IsAtLeast(Release.V07);
+
     /// <summary>Whether a share group without key order keeps a record until its dead-letter topic takes letters.
     /// </summary>
     public bool AwaitsLetterTopic => IsAtLeast(Release.V07);

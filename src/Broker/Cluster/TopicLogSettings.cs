@@ -4,6 +4,7 @@ using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
 using Millrace.Core.Log.Cleaner;
+using Millrace.Protocol;
 using Millrace.Protocol.Records;
 
 namespace Millrace.Broker.Cluster;
@@ -61,6 +62,7 @@ internal static class TopicLogSettings
             Encrypts = configs[TopicConfigs.EncryptionEnable],
             Schemas = ValidationConfigs.Rules(configs),
             Erasures = Erasure.AllOf(topic.Id, topic.Configs, settings.DeleteFormat),
+            StaysSmall = IsInternal(topic) && !configs[TopicConfigs.RemoteStorageEnable],
             Preallocate = configs[TopicConfigs.Preallocate],
             WritesZerosAhead = !configs[TopicConfigs.Preallocate],
             MinCleanableDirtyRatio = configs[TopicConfigs.MinCleanableDirtyRatio],
@@ -75,6 +77,9 @@ internal static class TopicLogSettings
             : policies.Contains("delete") ? configs[total]
             : -1;
     }
+
+    private static bool IsInternal(TopicImage topic) => ServerTopics.HasOnlyState(topic.Name)
+        || Ownership.Parse(topic.Configs.GetValueOrDefault(InventorySettings.Owner)) is { IsInternal: true };
 
     /// <summary>
     /// The limit on a batch's decompressed size, which grows with max.message.bytes. It is rounded down to whole MiB:

@@ -33,6 +33,7 @@ internal sealed class MarkerChannel(MarkerWriter local, BrokerChannels channels)
     {
         Invariant.That(delivery.Markers.Partitions.Count > 0);
         var progress = new Progress(delivery);
+        using var group = local.GroupFlushes(delivery.Markers.Partitions);
         foreach (var partition in delivery.Markers.Partitions)
             Write(progress, partition);
     }

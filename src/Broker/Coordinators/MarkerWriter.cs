@@ -33,6 +33,11 @@ internal sealed class MarkerWriter(LocalReplicas replicas, GroupCoordinators gro
             written(error);
     }
 
+    /// <summary>Lets the markers of a transaction share a flush.</summary>
+    public FlushGroup GroupFlushes(IReadOnlyList<TopicPartition> ids) =>
+        ids is [var first, _, ..] && replicas.Find(first.Topic, first.Partition) is { } partition
+            ? partition.GroupFlushes() : default;
+
     /// <summary>The coordinator epoch of the producer's last marker in a partition led here; else -1.</summary>
     public int CoordinatorEpochOf(TopicPartition id, long producerId)
     {

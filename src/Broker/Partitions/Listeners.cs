@@ -40,6 +40,26 @@ internal interface IFlushQueue
     /// <summary>Schedules one flush that covers all appends made before it starts. Thread-safe.</summary>
     void Enqueue(Partition partition);
 
+    /// <summary>Holds new flushes until <see cref="EndGroup"/>, so that one can cover them all. Thread-safe.</summary>
+    void BeginGroup()
+    {
+    }
+
+    void EndGroup()
+    {
+    }
+
     /// <summary>For a <see cref="StallTimer"/>: identifies the oldest flush that is running. Thread-safe.</summary>
     long OldestFlush => StallTimer.Idle;
+}
+
+/// <summary>The appends to the logs of one commit, which may share a flush. Nothing may wait while it is open.
+/// </summary>
+internal readonly ref struct FlushGroup
+{
+    private readonly IFlushQueue? _queue;
+
+    public FlushGroup(IFlushQueue queue) => (_queue = queue).BeginGroup();
+
+    public void Dispose() => _queue?.EndGroup();
 }

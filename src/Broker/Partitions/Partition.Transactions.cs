@@ -58,6 +58,9 @@ internal sealed partial class Partition
         }
     }
 
+    /// <summary>Begins a group of appends to the logs on this partition's disk.</summary>
+    public FlushGroup GroupFlushes() => new(flushQueue);
+
     /// <summary>The coordinator epoch of the producer's last marker here; -1 if there is none.</summary>
     public int CoordinatorEpochOf(long producerId)
     {

@@ -213,7 +213,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
         return deleted;
     }
 
-    /// <summary>Rolls a segment that is due for compaction, because no append does that on a quiet topic.</summary>
+    /// <summary>Rolls a segment whose records are due to go, because no append does that on a quiet topic.</summary>
     public void RollForCompaction(Instant now)
     {
         if (!LogToClean.NeedsRoll(Log, now))

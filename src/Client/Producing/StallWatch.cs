@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Base.Config;
 using Millrace.Client.Routing;
 
@@ -19,7 +20,7 @@ internal sealed class StallWatch : IDisposable
     public StallWatch(KnownBrokers brokers)
     {
         _brokers = brokers;
-        _timer = new Timer(_ => Look(), null, KnownBrokers.SlowAfter, KnownBrokers.SlowAfter);
+        _timer = new Timer(_ => Look(), null, SharedTicks.Until(KnownBrokers.SlowAfter), KnownBrokers.SlowAfter);
     }
 
     /// <param name="broker">The broker that the thread waits for.</param>

@@ -78,10 +78,10 @@ internal sealed class WebhookTarget(ISink sink, TargetContext context) : ITarget
 
     public IReadOnlyList<ChangeEntry> TakeWritten(IReadOnlyList<ChangeEntry> given) => _output.TakeAcknowledged();
 
-    /// <summary>A transform may change a new column's constant.</summary>
-    public CopyReason? CopyReasonAfter(Migration migration) => TableEvents.CopyReasonAfter(migration)
-        ?? (migration.Changes.HasFlag(Alterations.FillColumn) && !SinkPipeline.OnlyRoutes(context.Config)
-            ? CopyReasons.ChangedRows : null);
+    public CopyReason? CopyReasonAfter(Migration migration) => ObstacleOf(migration)
+        ?? (_definition.ResendRows == true && migration is { Before: not null, After: not null, IsDeparture: false }
+            && migration.Changes.HasAny(Alterations.FillColumn | Alterations.RenameColumn)
+            ? CopyReasons.Republished : null);
 
     public Task<IReadOnlyList<string>> LostAsync(IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
     {
@@ -128,6 +128,12 @@ internal sealed class WebhookTarget(ISink sink, TargetContext context) : ITarget
     /// <param name="change">Null for a copy.</param>
     private static string? OperationOf(SinkRecord? record, ChangeEntry? change) => record?.Operation
         ?? (change is null ? "r" : PlainEvent.OperationOf(change.Record.Value) is not '\0' and var op ? $"{op}" : null);
+
+    /// <summary>Why the event of a migration cannot replace a copy. A transform may change a new column's constant.
+    /// </summary>
+    private CopyReason? ObstacleOf(Migration migration) => TableEvents.CopyReasonAfter(migration)
+        ?? (migration.Changes.HasFlag(Alterations.FillColumn) && !SinkPipeline.OnlyRoutes(context.Config)
+            ? CopyReasons.ChangedRows : null);
 
     private string NameOf(string table) => _definition.Rules.GetValueOrDefault(table)?.Name ?? table;
 
@@ -223,7 +229,7 @@ internal sealed class WebhookTarget(ISink sink, TargetContext context) : ITarget
         await SendDepartureAsync(cancellation);
         if (_output.Progress.Has(change.Offset) || migration is not { Before: { } before, IsDeparture: false })
             return;
-        var fills = migration.Changes.HasFlag(Alterations.FillColumn) && CopyReasonAfter(migration) is null;
+        var fills = migration.Changes.HasFlag(Alterations.FillColumn) && ObstacleOf(migration) is null;
         var filled = fills ? _records.FillOf(table, migration, change)?.Row : null;
         if (TableEvents.Of(migration, filled, VersionOf(change), change.Record.Timestamp, NameOf) is not { } body)
             return;

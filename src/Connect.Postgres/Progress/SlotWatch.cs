@@ -61,12 +61,15 @@ internal sealed class SlotWatch(
 
     private async Task PollAsync(CancellationToken cancellation)
     {
-        using var timer = new PeriodicTimer(Interval);
         var timeoutSeconds = _endpoint.HasJournal ? 15 : 30;
         await using var session = new WatchSession(_endpoint, $"millrace {config.Name} watch", timeoutSeconds);
-        do
+        while (true)
+        {
             await session.RunAsync(sql => CheckAsync(sql, cancellation), cancellation);
-        while (!IsPaused && await timer.WaitForNextTickAsync(cancellation));
+            if (IsPaused)
+                return;
+            await SharedTicks.NextAsync(Interval, cancellation);
+        }
     }
 
     private async Task CheckAsync(NpgsqlConnection sql, CancellationToken cancellation)

@@ -32,7 +32,7 @@ internal sealed class CaptureJournal : IJournal
         (await InTurnAsync(_finder.OriginAsync, cancellation))?.Position;
 
     public async Task<JournalPosition?> EndAsync(CancellationToken cancellation) =>
-        (await InTurnAsync(_finder.EndAsync, cancellation))?.Position;
+        await InTurnAsync(_finder.EndAsync, cancellation) is { } last ? IdleMarks.Renew(last.Position) : null;
 
     public async Task<bool> ContainsAsync(JournalPosition position, CancellationToken cancellation) =>
         await FindAsync(position, cancellation) is not null;

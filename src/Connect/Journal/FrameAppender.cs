@@ -48,6 +48,8 @@ internal sealed class FrameAppender(RequestRouter router, ConnectorConfig config
 
     public bool IsFull => _plain.SizeInBytes >= FullBatchBytes;
 
+    public long NextOffset => _next.Offset;
+
     /// <summary>Finds the journal's end, and fences every earlier writer with an opening.</summary>
     public async Task<JournalRecovery> OpenAsync(CancellationToken cancellation)
     {

@@ -133,7 +133,7 @@ internal enum CopyCause
 /// <summary>Says that the capture no longer selects these tables. Their copies stay as they are.</summary>
 internal sealed record DeselectEntry(IReadOnlyList<string> Tables) : JournalEntry;
 
-/// <summary>Ends a transaction. Alone, it is a progress mark, which an idle capture writes each second.</summary>
+/// <summary>Ends a transaction. Alone, it is a progress mark, which an idle capture makes each second.</summary>
 internal sealed record CommitEntry(JournalPosition Position) : JournalEntry
 {
     /// <summary>Whether <see cref="IJournal.StateAtAsync"/> changes here.</summary>

@@ -36,6 +36,7 @@ internal sealed class JournalReader(
     /// <summary>The frames up to this offset may be decoded.</summary>
     private long _released = -1;
     private int _silentFetches;
+    private long _markedAtMs;
 
     /// <summary>What becomes of the frames of the transaction whose commit is being sought.</summary>
     private enum Stage
@@ -71,7 +72,10 @@ internal sealed class JournalReader(
             else
                 await FetchAsync(cancellation);
         }
-        return _stage == Stage.HoldingRest ? [] : replay.Take();
+        if (_stage == Stage.HoldingRest)
+            return [];
+        var entries = replay.Take();
+        return entries.Count == 0 && TakeIdleMark(replay) is { } mark ? [mark] : entries;
 
         long ReadyBytes() => _stage == Stage.HoldingRest ? 0 : replay.Bytes;
     }
@@ -80,6 +84,18 @@ internal sealed class JournalReader(
 
     private static IOException Unfinished(string why) =>
         new($"a large transaction is applied again, because the capture has {why} within it");
+
+    /// <summary>Returns the last commit again if it has a later time, and no frame has followed it.</summary>
+    private CommitEntry? TakeIdleMark(JournalReplay replay)
+    {
+        if (replay.Last?.Position is not { } last || _held.Count > 0 || _begun is not null || _released >= last.Offset)
+            return null;
+        var mark = IdleMarks.Renew(last);
+        if (mark.CurrentAtMs <= Math.Max(last.CurrentAtMs, _markedAtMs))
+            return null;
+        _markedAtMs = mark.CurrentAtMs;
+        return new CommitEntry(mark);
+    }
 
     private async Task<JournalReplay> OpenAsync(CancellationToken cancellation)
     {

@@ -116,6 +116,10 @@ internal sealed record LogSettings
     /// <summary>Null unless the topic has been the copy of another cluster's.</summary>
     public LinkEntry? Link { get; init; }
 
+    /// <summary>Whether only Millrace reads the log, so that it drops old records sooner than its settings say.
+    /// </summary>
+    public bool StaysSmall { get; init; }
+
     /// <summary>preallocate</summary>
     public bool Preallocate { get; init; }
 

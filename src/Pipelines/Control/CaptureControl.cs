@@ -51,10 +51,14 @@ internal sealed class CaptureControl(IConnectors connectors)
         var topics = connectors.States
             .Where(it => it.Name == writer || TopicOptions.IsServedBy(writer, connectors.Properties(it.Name)))
             .SelectMany(it => it.ActiveTopics).ToHashSet();
-        return connectors.States.Where(it => it.Type == ConnectorType.Sink && topics.Overlaps(it.ActiveTopics)
+        return PlainSinksOf(connectors, topics);
+    }
+
+    /// <summary>The plain sinks that have read any of these topics.</summary>
+    public static IEnumerable<string> PlainSinksOf(IConnectors connectors, HashSet<string> topics) =>
+        connectors.States.Where(it => it.Type == ConnectorType.Sink && topics.Overlaps(it.ActiveTopics)
             && connectors.Properties(it.Name)?.ContainsKey(PipelineSettings.CaptureProperty) != true)
             .Select(it => it.Name);
-    }
 
     /// <summary>
     /// A survey's findings as they apply to SQL. A table that cannot be captured is only left out, because a view that

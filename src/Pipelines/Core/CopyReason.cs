@@ -8,6 +8,10 @@ public sealed record CopyReason(string Code, string Clause)
     /// <summary>What a user can do to avoid such a copy, in Markdown.</summary>
     public string Advice { get; init; } = "";
 
+    /// <summary>Whether only columns have changed, so that the reader still has each row under its key.</summary>
+    internal bool KeepsRows => Code == CopyReasons.WiderValue.Code
+        || Code == CopyReasons.ReusedName.Code || Code == CopyReasons.Republished.Code;
+
     /// <summary>Adds what only this case has, such as a column's name or a server's message.</summary>
     public CopyReason Because(string detail) => this with { Clause = $"{Clause}, because {detail}" };
 

@@ -47,6 +47,9 @@ internal sealed record OwnTopics(string Stream, string CapturePrefix, PipelineDe
         !AreOf(sink) ? null : new(name, capture.GetValueOrDefault(CaptureProperties.TopicPrefix, name),
             PipelineDefinition.Parse(sink[PipelineDefinition.Property]));
 
+    /// <summary>Whether the rows stay as they are when their readers can follow a migration by its record.</summary>
+    public bool LeavesRows(Compatibility defaults) => defaults.AnnouncesNewColumns && Definition.ResendRows != true;
+
     /// <summary>Returns the stream's topic in the place of one that the journal names.</summary>
     public string Rename(string topic)
     {

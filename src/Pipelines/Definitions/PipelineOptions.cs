@@ -43,6 +43,10 @@ public abstract record PipelineOptions
         + "alone stands for all updates.", Value = ColumnList, Subject = OptionSubject.Selection)]
     public IReadOnlyList<string> ChangedColumns { get; init; } = [];
 
+    [Option(5, "Send a webhook or a stream all rows again after a new column with a constant default, or a renamed "
+        + "column.", Label = "Send all rows again after a migration", Subject = OptionSubject.Migrations)]
+    public bool? ResendRows { get; init; }
+
     [Option(4, "Write *** in place of these text columns, each as TABLE.COLUMN.", Value = ColumnList, InSql = true,
         Subject = OptionSubject.Privacy)]
     public IReadOnlyList<string> Mask { get; init; } = [];
@@ -288,6 +292,9 @@ public abstract record PipelineOptions
         CheckList("excluded columns", ExcludeColumns);
         CheckList("changed columns", ChangedColumns);
         Choice.Check();
+        if (ResendRows == true && Choice.IsPartial)
+            throw new ConnectorException($"--resend-rows has no effect with {Choice}, which sends no row again",
+                "leave one of them out");
         CheckList("cast rules", Cast);
         _ = new CastRules(Cast);
         PseudonymOptions.Check(this);

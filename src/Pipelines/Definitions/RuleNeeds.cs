@@ -108,10 +108,13 @@ internal sealed record RuleNeeds(
     public static readonly RuleNeeds ChangedColumns = new(
         "Changed columns", ["--changed-columns"], it => it.ChangedColumns.Count > 0, [Described, Events, PlainCapture]);
 
+    public static readonly RuleNeeds ResendRows = new(
+        "Rows after migrations", ["--resend-rows"], it => it.ResendRows == true, [Described, Events]);
+
     public static IReadOnlyList<RuleNeeds> All { get; } =
     [
         Filters, Names, Masks, Pseudonyms, AllowList, Casts, Modes, SharedTables, Prefix, Schema, RowIds, Cascades,
-        Order, Partitioning, ApplySessions, FromNow, Operations, ChangedColumns,
+        Order, Partitioning, ApplySessions, FromNow, Operations, ChangedColumns, ResendRows,
     ];
 
     /// <summary>The finding that a plan shows; null if the request is refused without a plan.</summary>

@@ -21,9 +21,9 @@ internal sealed class ExplainControl(IConnectors connectors, IReadOnlyList<SqlTa
 {
     public static Cost OfTopics(Migration migration) => CostOf(CheapestStep.ForTopic(migration));
 
-    private static Cost OfTopics(Migration migration, ConnectorConfig capture) =>
+    private static Cost OfTopics(Migration migration, ConnectorConfig capture, bool leavesRows) =>
         JournalProperties.EventsOf(capture.Given) is not { } format ? OfTopics(migration)
-            : CostOf(CheapestStep.ForRowTopic(migration, hasPlainRows: format is "json" or "cloudevents"));
+            : CostOf(CheapestStep.ForRowTopic(migration, hasPlainRows: format is "json" or "cloudevents", leavesRows));
 
     private static Cost CostOf(ChosenStep ofTopic) => ofTopic switch
     {
@@ -75,8 +75,9 @@ internal sealed class ExplainControl(IConnectors connectors, IReadOnlyList<SqlTa
         if (topics[JournalProperties.WritesTopics] && stored.Definition.Topics != TopicOptions.None)
         {
             var rules = new TablePlans(stored.Status.HasOwnTopics ? stored.Sink : topics.Given, scheme);
-            await AddAsync(
-                "topics", topics, stored.Status.Tables, WithRules((_, it) => OfTopics(it, topics), rules));
+            var leavesRows = OwnTopics.Of(stored.Name, stored.Sink, capture.Given)?.LeavesRows(topics.Compatibility);
+            var ofTopics = WithRules((_, it) => OfTopics(it, topics, leavesRows == true), rules);
+            await AddAsync("topics", topics, stored.Status.Tables, ofTopics);
         }
         return new Explanation(isCheap, [.. costs.OrderBy(cost => cost.Line)], [.. NotesOf(stored)]);
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
@@ -44,7 +45,7 @@ internal sealed class HiddenValueWatch(IConnectors connectors, string reader, st
     /// <param name="pipeline">The name in commands.</param>
     public async Task RunAsync(string pipeline, CancellationToken cancellation)
     {
-        for (var copyAtMs = 0L; ; await Task.Delay(Tick, cancellation))
+        for (var copyAtMs = 0L; ; await SharedTicks.NextAsync(Tick, cancellation))
         {
             if (progress.Summary is not { Phase: RunPhase.Following } run)
                 continue;

@@ -30,6 +30,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     private const long HistoryMsPerTable = 5;
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan StoreInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan IdleStoreInterval = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(2);
 
     private volatile bool _isLoaded;
@@ -191,6 +192,7 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
             Notes = state.NotesOf(name),
             NotesOfOthers = NotesOfOthersAsync,
             PlainSinks = PlainSinks,
+            HasPlainSink = topic => CaptureControl.PlainSinksOf(host.Connectors, [topic]).Any(),
             Hides = pseudonyms.Hides,
             Excludes = pseudonyms.Excludes,
             IsOfOwnSource = (other, token) =>
@@ -322,13 +324,14 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     /// <summary>A report that cannot be stored stops nothing: the target has what decides its rows.</summary>
     private async Task KeepStoredAsync(CancellationToken cancellation)
     {
-        for (var (stored, storedAtMs) = (Progress.Summary, 0L); ; await Task.Delay(Tick, cancellation))
+        for (var (stored, storedAtMs) = (Progress.Summary, 0L); ; await SharedTicks.NextAsync(Tick, cancellation))
         {
             var now = Progress.Summary;
             var hasRested = Progress.NowMs - storedAtMs >= HistoryMsPerTable * now.Checks.Count;
             var isNews = (hasRested && !ReferenceEquals(now.History, stored.History)) || now.Phase != stored.Phase
                 || now.Choices != stored.Choices || !ReferenceEquals(now.KeptTopics, stored.KeptTopics);
-            if (!isNews && Progress.NowMs - storedAtMs < StoreInterval.TotalMilliseconds)
+            var interval = now.WithoutTimes() == stored.WithoutTimes() ? IdleStoreInterval : StoreInterval;
+            if (!isNews && Progress.NowMs - storedAtMs < interval.TotalMilliseconds)
                 continue;
             (stored, storedAtMs) = (now, Progress.NowMs);
             await StoreAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -20,9 +20,6 @@ internal sealed class JournalConnector(
     IConnector capture, PipelineHost host, ConnectorConfig config, IConnectorLease? lease, ConnectorOutput output)
     : IConnector
 {
-    /// <summary>Records stay this long after all have read them, for a target that loses its last commits.</summary>
-    private static readonly TimeSpan TrimInterval = TimeSpan.FromMinutes(10);
-
     private static readonly TimeSpan ActivityInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PauseInterval = TimeSpan.FromMilliseconds(250);
 
@@ -83,7 +80,8 @@ internal sealed class JournalConnector(
     public Task RunAsync(CancellationToken cancellation) => Task.WhenAll(
         capture.RunAsync(cancellation),
         _mayHaveStream ? WriteBetweenPausesAsync(cancellation) : WriteTopicsAsync(cancellation),
-        KeepTrimmedAsync(cancellation), WatchActivityAsync(cancellation));
+        new JournalTrimming(host.Connectors, config, output.Log).RunAsync(cancellation),
+        WatchActivityAsync(cancellation));
 
     public void Rest() => capture.Rest();
 
@@ -133,7 +131,7 @@ internal sealed class JournalConnector(
 
     private async Task WatchActivityAsync(CancellationToken cancellation)
     {
-        for (var seen = 0L; ; await Task.Delay(ActivityInterval, cancellation))
+        for (var seen = 0L; ; await SharedTicks.NextAsync(ActivityInterval, cancellation))
         {
             if (capture.Status.ChangesCaptured is var changes && changes != seen)
                 (seen, _activeAtMs) = (changes, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
@@ -145,49 +143,5 @@ internal sealed class JournalConnector(
     {
         if (_topics is { Target: TopicsTarget { Durable: not null } target } run)
             _keptTopics.Refresh(run.Progress, target);
-    }
-
-    private async Task KeepTrimmedAsync(CancellationToken cancellation)
-    {
-        for (JournalPosition? earlier = null; ;)
-        {
-            await Task.Delay(TrimInterval, cancellation);
-            try
-            {
-                var slowest = await SlowestAsync(host.Connectors, config, cancellation);
-                using var journal = new CaptureJournal(config, host.Connectors.BootstrapServers);
-                if (earlier is not null && slowest?.Offset >= earlier.Offset
-                    && await journal.ContainsAsync(earlier, cancellation))
-                    await journal.TrimAsync(earlier, cancellation);
-                earlier = slowest;
-            }
-            catch (Exception e) when (!cancellation.IsCancellationRequested)
-            {
-                output.Log($"the journal of {config.Name.As("connector")} cannot be trimmed: {e.Message.As("reason")}");
-            }
-        }
-    }
-
-    /// <summary>Returns null while a reader has no position.</summary>
-    public static async Task<JournalPosition?> SlowestAsync(
-        IConnectors connectors, ConnectorConfig source, CancellationToken cancellation)
-    {
-        var readers = connectors.States.Select(it => it.Name).Where(name => name == source.Name
-            ? source[JournalProperties.WritesTopics]
-            : connectors.Properties(name)?.GetValueOrDefault(PipelineSettings.CaptureProperty) == source.Name
-                && !TopicOptions.IsStreamOfCapture(connectors.Properties(name)));
-        using var state = new StateTopic(source, connectors.BootstrapServers);
-        if (source[CaptureProperties.UsedBySql])
-            readers = readers.Concat(await state.ReadersAsync(SqlSource.ReaderPrefix, cancellation));
-        var positions = new List<JournalPosition>();
-        foreach (var reader in readers)
-        {
-            if (await state.ReportOfAsync(reader, cancellation) is not { Position: { } position } report)
-                return null;
-            positions.AddRange(position, report.CopyPosition ?? position, report.PassedFrom ?? position);
-            positions.Add(report.StoredPosition ?? position);
-        }
-
-        return positions.MinBy(position => position.Offset);
     }
 }

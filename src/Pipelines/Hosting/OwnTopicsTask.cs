@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Millrace.Base;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
@@ -50,7 +51,7 @@ internal sealed class OwnTopicsTask(PipelineHost host, ConnectorConfig config, C
         while (!cancellation.IsCancellationRequested)
         {
             await ReadAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await Task.Delay(VerdictInterval, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await SharedTicks.NextAsync(VerdictInterval, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         async Task ReadAsync()

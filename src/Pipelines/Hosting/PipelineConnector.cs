@@ -60,7 +60,7 @@ internal sealed class PipelineConnector(
     /// <summary>A watch that fails leaves the last report; the task shows the same failure.</summary>
     private async Task KeepWatchingAsync(CancellationToken cancellation)
     {
-        for (; ; await Task.Delay(Interval, cancellation))
+        for (; ; await SharedTicks.NextAsync(Interval, cancellation))
             await WatchAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -81,7 +81,7 @@ internal sealed class PipelineConnector(
         using var group = new PipelineGroup(config, connectors.BootstrapServers);
         var hasOwnTopics = OwnTopics.AreOf(config.Given);
         var isServed = TopicOptions.IsServedBy(capture.Name, config.Given);
-        for (; ; await Task.Delay(Interval, cancellation))
+        for (; ; await SharedTicks.NextAsync(Interval, cancellation))
         {
             var tasks = connectors.States.FirstOrDefault(it => it.Name == config.Name)?.Tasks;
             var live = tasks is [{ Detail: { } packed }] ? RunReport.Unpack(packed) : null;
@@ -101,7 +101,7 @@ internal sealed class PipelineConnector(
     private async Task WatchTopicsAsync(
         string capture, StateTopic state, Backlog backlog, CancellationToken cancellation)
     {
-        for (; ; await Task.Delay(Interval, cancellation))
+        for (; ; await SharedTicks.NextAsync(Interval, cancellation))
         {
             var source = ReportOf(capture);
             var live = source?.RunOfStream();

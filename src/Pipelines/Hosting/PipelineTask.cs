@@ -1,3 +1,4 @@
+using Millrace.Base;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
@@ -78,7 +79,7 @@ internal sealed class PipelineTask : IConnectorTask
     {
         while (true)
         {
-            await Task.Delay(Tick, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await SharedTicks.NextAsync(Tick, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (cancellation.IsCancellationRequested)
                 return;
             if (_run.IsLoaded)

@@ -76,9 +76,9 @@ internal sealed class Follower(TargetCursor cursor)
         {
             var (reason, keepsRows) = tables.Key;
 
-            // Another source has widened a column, which gives no consent to delete anything.
-            cursor.State = reason == CopyReasons.WiderValue
-                ? cursor.State.Order(tables, CopyReasons.WiderValue, keepsRows: true, isConsent: false)
+            // A change of the columns gives no consent to delete anything.
+            cursor.State = reason is { KeepsRows: true }
+                ? cursor.State.Order(tables, reason, keepsRows: true, isConsent: false)
                 : cursor.State.Order(tables, reason ?? CopyReasons.LostTable, keepsRows);
         }
         return lost;

@@ -148,6 +148,15 @@ internal sealed record RunReport
             CurrentAtMs = Math.Max(CurrentAtMs, reached.CurrentAtMs),
         };
 
+    /// <summary>The report without what each progress mark changes.</summary>
+    public RunReport WithoutTimes() => this with
+    {
+        CurrentAtMs = 0,
+        EvidenceAtMs = 0,
+        Position = Position is null ? null : Position with { CurrentAtMs = 0 },
+        StoredPosition = StoredPosition is null ? null : StoredPosition with { CurrentAtMs = 0 },
+    };
+
     public string Pack()
     {
         var packed = StoredJson.WritePacked(this);

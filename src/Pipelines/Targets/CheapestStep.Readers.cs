@@ -22,14 +22,16 @@ internal static partial class CheapestStep
 
     /// <summary>The step of a topic that has only row events, and that its table keeps through a rename.</summary>
     /// <param name="hasPlainRows">Whether its format can be filled from its own events.</param>
-    public static ChosenStep ForRowTopic(Migration migration, bool hasPlainRows = false)
+    /// <param name="leavesRows">Whether its readers follow each migration that <see cref="IsAnnounced"/>.</param>
+    public static ChosenStep ForRowTopic(Migration migration, bool hasPlainRows = false, bool leavesRows = false)
     {
-        if (migration.Changes is Alterations.CreateTable or Alterations.DropTable or Alterations.RenameTable)
+        if (migration.Changes is Alterations.CreateTable or Alterations.DropTable or Alterations.RenameTable
+            || (leavesRows && IsAnnounced(migration)))
             return new(TargetStep.Nothing);
         if (ColumnsWithOtherJson(migration).Any())
             return ChosenStep.Copy(CopyReasons.NotInPlace);
 
-        // Its readers see no migration. They find a row by the text of its key, or else by that of all its values.
+        // Its readers may see no migration. They find a row by the text of its key, or else by that of all its values.
         var needingRows = migration.Table.Key.Count == 0 ? ~Alterations.AllowNull
             : Alterations.OfOldRows | Alterations.ChangeKey | Alterations.RearrangeKey | Alterations.RespellKey
                 | Alterations.RenameColumn | Alterations.RetypeColumn | Alterations.RefineColumn;
@@ -39,6 +41,11 @@ internal static partial class CheapestStep
         return mayFill && IsDerivedFromEvents(migration) ? Republish
             : ChosenStep.Copy(ReasonFor(migration.Changes & needingRows));
     }
+
+    /// <summary>Whether a migration's record says all that it does to the rows of a topic that has only row events.
+    /// </summary>
+    public static bool IsAnnounced(Migration migration) =>
+        migration.Table.Key.Count > 0 && IsDerivedFromEvents(migration) && !ColumnsWithOtherJson(migration).Any();
 
     /// <summary>The columns whose values may get another text in events, even if their new type is wider.</summary>
     public static IEnumerable<string> ColumnsWithOtherJson(Migration migration) => migration.Kept

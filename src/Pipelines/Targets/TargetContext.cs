@@ -71,6 +71,9 @@ internal sealed record TargetContext(ConnectorConfig Config, ConnectorConfig Cap
     /// <summary>Returns the names of the cluster's plain sinks, by their consumer groups.</summary>
     public Func<ILookup<string, string>>? PlainSinks { get; init; }
 
+    /// <summary>Whether a plain sink of this worker has read a topic.</summary>
+    public Func<string, bool> HasPlainSink { get; init; } = _ => false;
+
     public SourceTest IsOfOwnSource { get; init; } = (_, _) => Task.FromResult(false);
 
     /// <summary>Whether a table's column has a pseudonym or is excluded. Old rows may have its clear values.</summary>

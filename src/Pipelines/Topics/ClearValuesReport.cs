@@ -78,6 +78,8 @@ internal sealed class ClearValuesReport(TargetContext context, TopicAccess acces
         context.Found(finding with { Table = table.FullName });
     }
 
+    public bool HasRules(JournalTable table) => RulesOf(NameOf(table)) is not null;
+
     private static string NameOf(JournalTable table) => $"{table.Schema}.{table.Name}";
 
     private Func<string, ColumnRuleKind?>? RulesOf(string table) =>

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Millrace.Pipelines.Targets;
 using Millrace.Schemas.Tables;
 
@@ -11,13 +12,17 @@ namespace Millrace.Pipelines.Topics;
 /// <param name="Fill">For an added column, its value in older rows, as Kafka Connect's JSON.</param>
 internal sealed record ColumnOrigin(IReadOnlyList<string> Names, string? Fill)
 {
+    /// <summary>Whether an earlier event, read by the present names, lacks the column's value.</summary>
+    [JsonIgnore]
+    public bool IsMissedByName => Names.Count > 1 || Fill is not (null or "null");
+
     /// <summary>Returns null if the rows after a migration do not follow from their last events.</summary>
-    public static List<ColumnOrigin>? After(Migration migration, IReadOnlyList<ColumnOrigin>? earlier)
+    public static List<ColumnOrigin>? After(Migration migration, IReadOnlyList<ColumnOrigin>? earlier) =>
+        earlier is not null && CheapestStep.IsAnnounced(migration) ? Follow(migration, earlier) : null;
+
+    /// <summary>Follows only the columns' names and constants. Returns null if a name has had two columns.</summary>
+    public static List<ColumnOrigin>? Follow(Migration migration, IReadOnlyList<ColumnOrigin> earlier)
     {
-        var mayChangeJson = CheapestStep.ColumnsWithOtherJson(migration).Any();
-        var hasKey = migration.Table.Key.Count > 0;
-        if (earlier is null || mayChangeJson || !hasKey || !CheapestStep.IsDerivedFromEvents(migration))
-            return null;
         var untouched = earlier.ToDictionary(origin => origin.Names[0]);
         var origins = migration.Dropped.Select(column => Take(column.Name)).ToList();
         foreach (var (old, now) in migration.Kept.Where(it => it.Old.Name != it.New.Name))

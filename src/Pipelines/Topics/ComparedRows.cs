@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Millrace.Client.Consuming;
 using Millrace.Connect.Cdc.Verification;
@@ -12,8 +13,9 @@ namespace Millrace.Pipelines.Topics;
 
 /// <summary>
 /// Compares one of <see cref="RowTopics"/> with its table. Unlike <see cref="LiveRows"/>, it accepts what a healthy
-/// topic has: events with a dropped column, without a later one that is NULL, or without an unchanged value. It takes
-/// the records before a view, then the view's rows, and then the later records. Single use; owned by one task.
+/// topic has: events with a dropped column, without a later one that is NULL or announced, with an announced column's
+/// former name, or without an unchanged value. It takes the records before a view, then the view's rows, and then the
+/// later records. Single use; owned by one task.
 /// </summary>
 /// <param name="schema">That of the table's rows; null for documents.</param>
 internal sealed class ComparedRows(EventFormat format, string topic, Schema? schema, DigestStore store)
@@ -26,6 +28,20 @@ internal sealed class ComparedRows(EventFormat format, string topic, Schema? sch
     private long _tableRows;
     private long _partialRows;
     private long _unreadable;
+
+    /// <summary>See <see cref="TopicRoute.Announced"/>.</summary>
+    public IReadOnlyList<ColumnOrigin> Announced { get; init; } = [];
+
+    /// <summary>Whether a migration has come during the comparison, so that a difference proves nothing.</summary>
+    public bool IsMigrating { get; set; }
+
+    private Dictionary<string, string> PresentNames => field ??= Announced
+        .SelectMany(origin => origin.Names.Select(name => (Former: name, Present: origin.Names[0])))
+        .DistinctBy(it => SchemaNames.Scrubbed(it.Former))
+        .ToDictionary(it => SchemaNames.Scrubbed(it.Former), it => SchemaNames.Scrubbed(it.Present));
+
+    /// <summary>The digests of the announced constants, by their columns.</summary>
+    private Dictionary<string, UInt128> Fills => field ??= FillDigests().ToDictionary();
 
     public void AddPublished(ReadRecord record)
     {
@@ -74,7 +90,7 @@ internal sealed class ComparedRows(EventFormat format, string topic, Schema? sch
         result.Rows = _tableRows;
         foreach (var row in _rows.Values.Where(it => it.Surplus != 0))
         {
-            if (row.IsChanging)
+            if (row.IsChanging || IsMigrating)
                 result.Changing++;
             else if (row.Surplus > 0)
                 result.Extra += row.Surplus;
@@ -91,8 +107,28 @@ internal sealed class ComparedRows(EventFormat format, string topic, Schema? sch
     private static UInt128? KeyOf(DecodedEvent change) =>
         change.KeyFields().Count > 0 ? ~RowDigests.Of(change.Key) : null;
 
-    private static string ColumnOf(ReadOnlySpan<byte> name) =>
-        SchemaNames.Scrubbed(JsonSerializer.Deserialize<string>(name) ?? "");
+    private static UInt128 DigestOf(string column, ReadOnlySpan<byte> value) =>
+        RowDigests.Of([.. Encoding.UTF8.GetBytes(column), (byte)':', .. value]);
+
+    /// <summary>Returns the present name of a member's column.</summary>
+    private string ColumnOf(ReadOnlySpan<byte> name)
+    {
+        var written = SchemaNames.Scrubbed(JsonSerializer.Deserialize<string>(name) ?? "");
+        return PresentNames.GetValueOrDefault(written, written);
+    }
+
+    private IEnumerable<KeyValuePair<string, UInt128>> FillDigests()
+    {
+        foreach (var (names, fill) in Announced.Where(origin => origin.Fill is not (null or "null")))
+        {
+            if (schema?.Fields?.FirstOrDefault(it => it.Name == names[0]) is not { } column || fill is null)
+                continue;
+            var plain = new JsonOutput();
+            PlainJson.WritePayload(column.Schema, Encoding.UTF8.GetBytes(fill), plain);
+            var name = SchemaNames.Scrubbed(column.Name);
+            yield return new(name, plain.Written.SequenceEqual("null"u8) ? 0 : DigestOf(name, plain.Written));
+        }
+    }
 
     private DecodedEvent? Read(ReadRecord record)
     {
@@ -118,13 +154,19 @@ internal sealed class ComparedRows(EventFormat format, string topic, Schema? sch
             return null;
         if (row[0] != '{')
             return RowDigests.Of(row);
+
+        // Each constant counts until the row shows a value of its own for that column.
         var sum = UInt128.Zero;
+        foreach (var (name, fill) in Fills)
+            sum += _unchanged[shape].Contains(name) ? 0 : fill;
         for (var member = new JsonMembers(row); member.MoveNext();)
         {
             var name = ColumnOf(member.Name);
             var isCompared = _columns.Contains(name) && !_unchanged[shape].Contains(name);
+            if (isCompared)
+                sum -= Fills.GetValueOrDefault(name);
             if (_columns.Count == 0 || (isCompared && !member.Json.SequenceEqual("null"u8)))
-                sum += RowDigests.Of([.. member.Name, .. member.Json]);
+                sum += DigestOf(name, member.Json);
         }
         return sum;
     }

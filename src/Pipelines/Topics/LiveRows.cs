@@ -37,6 +37,9 @@ internal sealed class LiveRows(EventFormat format, string topic, IReadOnlyList<s
     /// </summary>
     public bool IsAmbiguous { get; private set; }
 
+    /// <summary>Whether it has never had a row.</summary>
+    public bool IsEmpty => Rows.Count == 0;
+
     public long Count => Rows.Values.Sum(row => (long)row.Count);
 
     private DigestMap<Row> Rows => field ??= _digests.NewMap<Row>();
@@ -66,7 +69,7 @@ internal sealed class LiveRows(EventFormat format, string topic, IReadOnlyList<s
     /// <param name="row">As a plain connector writes it.</param>
     public bool Lacks(ReadRecord row)
     {
-        if (Rows.Count == 0)
+        if (IsEmpty)
             return true;
         var change = EventOf(format.Decode(topic, format.AsPublished(topic, row)));
         return change.After is not { } after || Take(change.Key ?? after)?.Digest != (ulong)after;

@@ -1,5 +1,7 @@
 using System.Text;
+using Millrace.Client;
 using Millrace.Client.Consuming;
+using Millrace.Client.Groups;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Connect;
@@ -11,6 +13,7 @@ using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Pipelines.Topics.Formats;
+using Millrace.Protocol;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
@@ -93,8 +96,8 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
             var table = described.Table.Names;
             var isWhole = described.Creation is { MayMissChanges: false } && !order.Of(table.FullName).KeepsExtraRows
                 && !_withOmissions.Contains(table.FullName);
-            var copied = routes.Assign(table).OutdatedBy(null) with { Dropped = [], HasNewKeys = false };
-            routes.Set(table.FullName, copied with { Origins = isWhole ? [] : null });
+            var copied = routes.Assign(table).OutdatedBy(null) with { Dropped = [], HasNewKeys = false, Announced = [] };
+            routes.Set(table.FullName, copied with { Origins = isWhole ? [] : null, HasAllKeys = isWhole });
         }
         _awaitsCopy = order.Current.Any(table => routes.Find(table)?.IsOutdated == true);
     }
@@ -180,7 +183,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
             return;
         _withOmissions.Add(table.FullName);
         routes.ForgetOrigins([table.FullName]);
-        await AnnounceAsync(MigrationRecords.Omitted, change, route, cancellation);
+        await AnnounceAsync(MigrationRecords.Of(MigrationRecords.Omitted, change, route.Topic), cancellation);
     }
 
     private async Task MigrateAsync(
@@ -198,12 +201,26 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
         var route = migration.After is { } after ? await RouteAsync(table, after.Key.Count > 0, cancellation)
             : routes.Remove(table.FullName);
         if (isNew)
-            routes.Set(table.FullName, routes.Assign(table) with { Origins = [] });
+            routes.Set(table.FullName, routes.Assign(table) with { Origins = [], HasAllKeys = true });
         if (migration.After is not null)
             routes.NoteColumns(table, migration.After.Columns.Select(column => column.Name));
         if (migration.RenamesTable && route is not null)
             await WarnOfOtherTopicAsync(table, route, cancellation);
-        await AnnounceAsync(MigrationRecords.TypeOf(migration), change, route, cancellation);
+        var added = MigrationRecords.AddedBy(migration, Format.RowSchemaOf(change.Record));
+        var leavesRows = routes.LeavesRows && CheapestStep.IsAnnounced(migration)
+            && migration.Changes.HasAny(Alterations.FillColumn | Alterations.RenameColumn);
+        if (leavesRows && routes.Find(table.FullName) is { IsOutdated: false } kept)
+            LeaveRows(table, kept, hasValues: added is not null);
+        await AnnounceAsync(MigrationRecords.Of(migration, added, change, route?.Topic), cancellation);
+    }
+
+    /// <summary>A plain sink reads no migrations, so its table would lack the values without the rows.</summary>
+    private void LeaveRows(JournalTable table, TopicRoute route, bool hasValues)
+    {
+        if (!hasValues || context.HasPlainSink(route.Topic))
+            Outdate(table, CopyReasons.Republished);
+        else
+            context.Noted($"the old rows of {table.FullName} are not sent again: {_migrations} has their new columns");
     }
 
     /// <summary>The rows to delete are known only from the topic, which lacks the open transaction so far.</summary>
@@ -212,20 +229,18 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
         _counts.Skip(table, change.Record);
         var route = await RouteAsync(table, !change.Record.KeyBytes.IsNull, cancellation);
         Outdate(table, CopyReasons.TruncatedTopic);
-        await AnnounceAsync(MigrationRecords.Truncate, change, route, cancellation);
+        await AnnounceAsync(MigrationRecords.Of(MigrationRecords.Truncate, change, route.Topic), cancellation);
     }
 
     private void Outdate(JournalTable table, CopyReason reason)
     {
-        routes.Set(table.FullName, routes.Assign(table).OutdatedBy(reason));
+        var route = routes.Assign(table).OutdatedBy(reason);
+        routes.Set(table.FullName, route with { HasAllKeys = route.HasAllKeys && reason.KeepsRows });
         _awaitsCopy = true;
     }
 
-    private ValueTask AnnounceAsync(string type, ChangeEntry change, TopicRoute? route, CancellationToken cancellation)
-    {
-        var value = MigrationRecords.Of(type, change, route?.Topic);
-        return output.WriteAsync(new SourceRecord(_migrations, default, value) { Partition = 0 }, cancellation);
-    }
+    private ValueTask AnnounceAsync(byte[] value, CancellationToken cancellation) =>
+        output.WriteAsync(new SourceRecord(_migrations, default, value) { Partition = 0 }, cancellation);
 
     private async ValueTask<TopicRoute> RouteAsync(JournalTable table, bool hasKey, CancellationToken cancellation)
     {
@@ -247,8 +262,8 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
             var route = routes.Assign(table);
             if (!existing.TryGetValue(route.Topic, out var partitions))
             {
-                routes.Set(table.FullName,
-                    route with { Partitions = context.Capture[JournalProperties.Partitions], Origins = null });
+                routes.Set(table.FullName, route with { Partitions = context.Capture[JournalProperties.Partitions] });
+                routes.ForgetOrigins([table.FullName]);
             }
             else if (route.Partitions == 0)
             {

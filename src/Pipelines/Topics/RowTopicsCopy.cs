@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Millrace.Base;
 using Millrace.Client;
 using Millrace.Client.Consuming;
+using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Connect;
 using Millrace.Connect.Cdc;
@@ -81,8 +82,18 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
         {
             Clear = clear,
         };
+        var budget = NeedsOnlyRows(described) ? TopicRefill.BudgetOf(described.Table) : long.MaxValue;
         await foreach (var record in ReadAsync(table, ranges, cancellation))
+        {
+            if (--budget < 0)
+                break;
             live.Apply(record);
+        }
+        if (budget < 0)
+        {
+            await SendAllAsync(described.Table, cancellation);
+            return;
+        }
         await Hidden.EndAsync(clear, table, () => order.Progress.Advance(name, 0), cancellation);
         if (order.Of(name).SendsNoRows)
             return;
@@ -96,6 +107,26 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
             await CopyFromSourceAsync(described, ranges, live, cancellation);
         if (_written > 0 && !order.Incomplete.Contains(name))
             Context.Repaired(name, _written);
+    }
+
+    /// <summary>Whether the topic is read only to spare the source, and neither for deletes nor for clear values.
+    /// </summary>
+    private bool NeedsOnlyRows(DescribedTable described)
+    {
+        var table = described.Table.Names;
+        var route = topics.Routes.Assign(table);
+        return TopicRefill.MayReplace(order, table.FullName) && !order.Of(table.FullName).MayHaveLostRows
+            && route is { HasAllKeys: true, HasNewKeys: false } && described.Key.Count > 0
+            && (route.Origins is not null || !(described.HasPseudonyms || Hidden.HasRules(table)));
+    }
+
+    private async Task SendAllAsync(ViewTable table, CancellationToken cancellation)
+    {
+        var name = table.Names.FullName;
+        Context.Log($"{name.As("table")} is read from the source, because {TopicRefill.TooLong.As("reason")}");
+        _written = 0;
+        await WriteRowsAsync(table, _ => true, cancellation);
+        Context.Repaired(name, _written);
     }
 
     /// <summary>Whether all rows have got the table's present columns from the topic's own events.</summary>
@@ -153,7 +184,7 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
         if (deletesFirst)
             await DeleteAsync(table, ranges, it => live.TakeExtra(it, onlyFormerKeys: hasOtherFields), cancellation);
         var writesAll = deletesFirst && described.Key.Count > 0;
-        await WriteRowsAsync(described.Table, row => live.Lacks(row.Record) || writesAll, cancellation);
+        await WriteRowsAsync(described.Table, row => live.IsEmpty || live.Lacks(row.Record) || writesAll, cancellation);
         if (!order.Of(name).KeepsExtraRows && live.HasExtra)
             await DeleteAsync(table, ranges, record => live.TakeExtra(record, onlyFormerKeys: false), cancellation);
     }
@@ -175,11 +206,23 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
         var isInitial = order.Incomplete.Contains(table.Names.FullName);
         await foreach (var rows in order.View.ReadAsync(table, null, cancellation))
         {
+            var route = topics.Routes.Assign(table.Names);
+            CopiedJson? direct = null;
             foreach (var row in rows.Where(isDue))
             {
+                _written++;
+                if (direct?.Encode(route.Topic, row) is { Size: <= LargeEvents.CheckedFrom } encoded)
+                {
+                    var partition = Murmur2.PartitionOf(encoded.Key, route.Partitions);
+                    await output.WriteAsync(encoded with { Partition = partition }, cancellation);
+                    continue;
+                }
+
+                // The first event also creates its topic, and notes its table in the inventory.
                 var marked = isInitial ? row : EventText.WithMarker(row, SourcePosition.Incremental);
                 await topics.WriteAsync(marked, cancellation);
-                _written++;
+                route = topics.Routes.Assign(table.Names);
+                direct ??= CopiedJson.Like(row, marked, topics.Format);
             }
             order.Progress.Advance(table.Names.FullName, rows.Count);
             await CommitIfDueAsync(cancellation);

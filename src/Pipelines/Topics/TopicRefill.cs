@@ -23,11 +23,16 @@ namespace Millrace.Pipelines.Topics;
 /// </summary>
 internal sealed class TopicRefill(WholeTopic whole, TopicsOutput output, RequestRouter router) : IDisposable
 {
+    public const string TooLong = "its topic has many more events than it has rows";
+
     private const string Inexact = "the new form of a row does not follow from its events";
     private const string Trimmed = "its topic is missing, has lost its first records, or has several partitions";
 
     /// <summary>How much nearer to the topic's end each step gets, however fast the topic grows.</summary>
     private const long OffsetsPerStep = 10_000;
+
+    /// <summary>A row of the source costs as much as several events, and harms the source's other users.</summary>
+    private const int EventsPerRow = 3;
 
     private readonly DigestStore _digests = new(KeySweep.KeysPerPass);
     private readonly SpooledValues _values = new();
@@ -54,6 +59,9 @@ internal sealed class TopicRefill(WholeTopic whole, TopicsOutput output, Request
     private long _compactionLagMs;
     private long _pausedAt;
 
+    /// <summary>How many more events the search may read. Those that come during the refill do not count.</summary>
+    private long _unreadBudget;
+
     public required TargetContext Context { get; init; }
 
     public required ICopyProgress Progress { get; init; }
@@ -71,6 +79,10 @@ internal sealed class TopicRefill(WholeTopic whole, TopicsOutput output, Request
     /// <summary>Whether it needs no further step. The source must then be read, unless the topic is filled.</summary>
     public bool HasEnded { get; private set; }
 
+    /// <summary>Whether it has ended at its <see cref="BudgetOf"/>, so that all rows are sent without a comparison.
+    /// </summary>
+    public bool IsTooLong => HasEnded && _unreadBudget < 0 && HasKey && whole.Former is null;
+
     private LastEvents Live => field ??= new LastEvents(_digests, IsGapless);
 
     private bool HasKey => Described.Key.Count > 0;
@@ -87,6 +99,9 @@ internal sealed class TopicRefill(WholeTopic whole, TopicsOutput output, Request
     /// <summary>Whether only migrations have ordered a copy. Any other cause but a gap counts as consent.</summary>
     public static bool MayReplace(CopyOrder order, string table) =>
         !order.Of(table).HasConsent && !order.Incomplete.Contains(table) && !order.Of(table).KeepsExtraRows;
+
+    /// <summary>How many events of a table's topic are worth reading, in place of the table.</summary>
+    public static long BudgetOf(ViewTable table) => EventsPerRow * Math.Max(0, table.EstimatedRows) + OffsetsPerStep;
 
     public async Task StepAsync(CancellationToken cancellation)
     {
@@ -126,8 +141,10 @@ internal sealed class TopicRefill(WholeTopic whole, TopicsOutput output, Request
                 return "compaction may have removed tombstones from its topic";
             _compactionLagMs = await CompactionLagMsAsync(cancellation);
             _foldedTo = _writtenTo = whole.Start;
+            _unreadBudget = BudgetOf(Described.Table);
         }
         var growth = isFirst ? 0 : End - formerEnd;
+        _unreadBudget += growth;
         if (await FoldAsync(Math.Min(End, _foldedTo + growth + OffsetsPerStep), cancellation) is { } foreign)
             return foreign;
         if (_foldedTo < End)
@@ -230,6 +247,8 @@ internal sealed class TopicRefill(WholeTopic whole, TopicsOutput output, Request
         {
             foreach (var record in records)
             {
+                if (--_unreadBudget < 0 && HasKey)
+                    return TooLong;
                 var migration = record.Header(Migration.Header) is { } header ? Migration.Parse(header) : null;
                 if (table == _departed || (migration is null && !TryApply(record, table, server)))
                     return $"topic {table.Topic} has records of another table, or with another key";

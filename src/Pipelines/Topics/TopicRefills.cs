@@ -19,6 +19,10 @@ internal sealed class TopicRefills : IDisposable
     public bool IsFilled(JournalTable table) =>
         _byTopic.GetValueOrDefault(table.Topic) is { IsFilled: true } refill && refill.Table == table;
 
+    /// <inheritdoc cref="TopicRefill.IsTooLong"/>
+    public bool IsTooLong(JournalTable table) =>
+        _byTopic.GetValueOrDefault(table.Topic) is { IsTooLong: true } refill && refill.Table == table;
+
     public void NoteMigration(string topic) => _needsView |= _byTopic.ContainsKey(topic);
 
     /// <summary>Takes the refills of a new view. An earlier one continues, unless its rows have been reshaped again.

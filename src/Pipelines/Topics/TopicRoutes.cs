@@ -42,6 +42,12 @@ internal sealed record TopicRoute(string Topic, int Partitions)
 
     /// <summary>With these, the topic's own events give all rows of its table; null if they may not.</summary>
     public IReadOnlyList<ColumnOrigin>? Origins { get; init; }
+
+    /// <summary>If migrations send no rows: the columns that they have changed since the last copy.</summary>
+    public IReadOnlyList<ColumnOrigin> Announced { get; init; } = [];
+
+    /// <summary>Whether the topic is known to have a row for each key of its table, and for no other key.</summary>
+    public bool HasAllKeys { get; init; }
 }
 
 internal sealed record RenamedColumn(string Former, string Present);
@@ -61,6 +67,9 @@ internal sealed class TopicRoutes(ImmutableDictionary<string, TopicRoute> stored
 
     /// <summary>Gives the name under which a topic of the journal is written.</summary>
     public Func<string, string> NameOf { get; init; } = topic => topic;
+
+    /// <inheritdoc cref="Definitions.OwnTopics.LeavesRows"/>
+    public bool LeavesRows { get; init; }
 
     public TopicRoute? Find(string table) => ByTable.TryGetValue(table, out var route) ? route : null;
 
@@ -101,8 +110,8 @@ internal sealed class TopicRoutes(ImmutableDictionary<string, TopicRoute> stored
     {
         foreach (var table in tables)
         {
-            if (Find(table) is { Origins: not null } route)
-                Set(table, route with { Origins = null });
+            if (Find(table) is { } route && (route.Origins is not null || route.HasAllKeys))
+                Set(table, route with { Origins = null, HasAllKeys = false });
         }
     }
 
@@ -125,7 +134,8 @@ internal sealed class TopicRoutes(ImmutableDictionary<string, TopicRoute> stored
             old => old with { Present = renamed.Find(it => it.Former == old.Present)?.Present ?? old.Present });
         Remove(after.FullName);
         var dropped = route.Dropped.Union(migration.Dropped.Select(column => column.Name)).ToList();
-        var reusesName = migration.Added.Any(column => dropped.Contains(column.Name));
+        var announced = LeavesRows ? ColumnOrigin.Follow(migration, route.Announced) : route.Announced;
+        var reusesName = announced is null || migration.Added.Any(column => dropped.Contains(column.Name));
         if (reusesName && !route.IsOutdated)
             route = route.OutdatedBy(CopyReasons.ReusedName);
         Set(after.FullName, route with
@@ -135,6 +145,8 @@ internal sealed class TopicRoutes(ImmutableDictionary<string, TopicRoute> stored
             HasNewKeys = route.HasNewKeys || !before.HasKeysOf(after)
                 || CheapestStep.ColumnsWithOtherJson(migration).Intersect(after.Key).Any(),
             Origins = ColumnOrigin.After(migration, route.Origins),
+            Announced = announced ?? [],
+            HasAllKeys = route.HasAllKeys && (MigratedRows.KeepKeys(migration) || CheapestStep.IsAnnounced(migration)),
         });
         if (migration.RenamesTable)
             NoteRename(before.FullName, after.FullName, migration.IsSwap);
@@ -158,6 +170,7 @@ internal sealed class TopicRoutes(ImmutableDictionary<string, TopicRoute> stored
             Renamed = [.. taken.Renamed.Union(left.Renamed)],
             HasNewKeys = taken.HasNewKeys || left.HasNewKeys,
             Origins = null,
+            HasAllKeys = false,
         };
     }
 

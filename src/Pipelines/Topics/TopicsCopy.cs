@@ -35,6 +35,9 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
     /// <summary>Receives the <see cref="WholeTopic.Start"/> of each topic that is compared with all rows.</summary>
     public required Dictionary<string, long> Starts { get; init; }
 
+    /// <inheritdoc cref="TopicRefill.IsTooLong"/>
+    public required Func<JournalTable, bool> IsTooLong { get; init; }
+
     public required Func<CancellationToken, Task<bool>>? FillStep { get; init; }
 
     public bool RunsBesideWrites => false;
@@ -65,6 +68,12 @@ internal sealed class TopicsCopy(CopyOrder order, TopicsOutput output, TopicAcce
         var table = described.Table;
         var name = table.Names.FullName;
         var ranges = await router.RangesAsync(table.Names.Topic, cancellation) ?? [];
+        if (IsTooLong(table.Names) && ranges.GetValueOrDefault(0).End is { } end)
+        {
+            Starts[table.Names.Topic] = end;
+            Context.Repaired(name, await WriteRowsAsync(table, _ => true, cancellation));
+            return;
+        }
         var records = ranges.Values.Sum(range => range.End - range.Next) ?? 0;
         using var published = new PublishedRows(access, table.Names, ranges.Count)
         {

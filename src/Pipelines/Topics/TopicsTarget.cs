@@ -92,6 +92,8 @@ internal sealed class TopicsTarget : ITarget
 
     private string? Events => JournalProperties.EventsOf(_context.Capture.Given);
 
+    private bool LeavesRows => _own?.LeavesRows(_context.Config.Compatibility) == true;
+
     /// <param name="own">Null for the capture's topics.</param>
     public static Task<ITarget> OpenAsync(
         ConnectorPlugins plugins, TargetContext context, OwnTopics? own, CancellationToken cancellation)
@@ -133,7 +135,7 @@ internal sealed class TopicsTarget : ITarget
         _output.Activity = null;
         if (Events is not null)
         {
-            var routes = new TopicRoutes(_output.Durable?.Stored.Routes ?? []) { NameOf = NameOf };
+            var routes = new TopicRoutes(_output.Durable?.Stored.Routes ?? []) { NameOf = NameOf, LeavesRows = LeavesRows };
             _rows = new RowTopics(_context, _output, _router, routes);
         }
         if (_output.Durable is not var (position, state))
@@ -171,7 +173,8 @@ internal sealed class TopicsTarget : ITarget
         }, cancellation);
 
     public CopyReason? CopyReasonAfter(Migration migration) =>
-        (_rows is null ? CheapestStep.ForTopic(migration) : CheapestStep.ForRowTopic(migration)).Reason;
+        _rows is null ? CheapestStep.ForTopic(migration).Reason
+        : CheapestStep.ForRowTopic(migration, leavesRows: LeavesRows).Reason;
 
     public async Task<IReadOnlyList<string>> LostAsync(
         IReadOnlyList<JournalTable> tables, CancellationToken cancellation)
@@ -219,6 +222,7 @@ internal sealed class TopicsTarget : ITarget
         {
             Context = _context,
             Starts = starts,
+            IsTooLong = _refills.IsTooLong,
             FillStep = _refills.Next is null ? null : ContinueRefillsAsync,
             Switch = stop =>
             {
@@ -374,7 +378,8 @@ internal sealed class TopicsTarget : ITarget
         // An erasure restarts the capture, and waits for a stored position from after that.
         var hasMoved = last.Position.Source != offset.Position.Source
             || (last.Position.CurrentAtMs < _openedAtMs && offset.Position.CurrentAtMs >= _openedAtMs);
-        return Stopwatch.GetElapsedTime(_storedAt) >= (hasMoved ? MovedInterval : IdleInterval);
+        return (hasMoved || last.Position.Offset != offset.Position.Offset)
+            && Stopwatch.GetElapsedTime(_storedAt) >= (hasMoved ? MovedInterval : IdleInterval);
     }
 
     /// <summary>A producer keeps what it knows of a topic, so only a new session can write a deleted one.</summary>

@@ -30,13 +30,15 @@ internal sealed class StreamComparison(VerificationPass pass, ConnectorConfig wr
     public async Task RunAsync(
         IEnumerable<PipelineTable> followed, HashSet<string> tables, CancellationToken cancellation)
     {
+        var announced = await AnnouncedAsync(cancellation);
         foreach (var table in followed.Where(it => tables.Contains(it.Name)))
         {
             if (table.Topic is { } topic && await _router.RangesAsync(topic, cancellation) is { } ranges)
                 _topics[table.Name] = (topic, ranges);
         }
-        var compared = await CompareWithViewAsync(tables, cancellation);
+        var compared = await CompareWithViewAsync(tables, announced, cancellation);
         await pass.CatchUpWithMigrationsAsync(cancellation);
+        var announcedNow = await AnnouncedAsync(cancellation);
         foreach (var (table, rows) in compared)
         {
             var (topic, earlier) = _topics[table];
@@ -44,6 +46,7 @@ internal sealed class StreamComparison(VerificationPass pass, ConnectorConfig wr
             var later = now.ToDictionary(
                 it => it.Key, it => it.Value with { Next = earlier.GetValueOrDefault(it.Key).End ?? 0 });
             await ReadAsync(topic, later, rows.AddLater, cancellation);
+            rows.IsMigrating = !MissedNamesOf(announced[table]).SequenceEqual(MissedNamesOf(announcedNow[table]));
             rows.Report(pass.ResultOf(table));
         }
     }
@@ -54,8 +57,19 @@ internal sealed class StreamComparison(VerificationPass pass, ConnectorConfig wr
         _digests.Dispose();
     }
 
+    private static IEnumerable<string> MissedNamesOf(IEnumerable<ColumnOrigin> origins) =>
+        origins.Where(it => it.IsMissedByName).SelectMany(it => it.Names).Order(StringComparer.Ordinal);
+
+    /// <summary>Reads each table's <see cref="TopicRoute.Announced"/>.</summary>
+    private async Task<ILookup<string, ColumnOrigin>> AnnouncedAsync(CancellationToken cancellation)
+    {
+        var stored = await StoredTopics.ReadAsync(pass.Connectors.Plugins, writer, _router, cancellation);
+        return (stored?.Routes ?? []).SelectMany(it => it.Value.Announced, (route, origin) => (route.Key, origin))
+            .ToLookup(it => it.Key, it => it.origin);
+    }
+
     private async Task<Dictionary<string, ComparedRows>> CompareWithViewAsync(
-        HashSet<string> tables, CancellationToken cancellation)
+        HashSet<string> tables, ILookup<string, ColumnOrigin> announced, CancellationToken cancellation)
     {
         var format = RowTopics.FormatOf(writer);
         var compared = new Dictionary<string, ComparedRows>();
@@ -77,7 +91,10 @@ internal sealed class StreamComparison(VerificationPass pass, ConnectorConfig wr
                 pass.ResultOf(name).AddProblem($"{name}: it has no topic");
                 continue;
             }
-            var rows = compared[name] = new ComparedRows(format, topic.Name, described.Row, _digests);
+            var rows = compared[name] = new ComparedRows(format, topic.Name, described.Row, _digests)
+            {
+                Announced = [.. announced[name]],
+            };
             await ReadAsync(topic.Name, topic.Ranges, rows.AddPublished, cancellation);
             await foreach (var batch in view.ReadAsync(described.Table, null, cancellation))
             {

@@ -80,6 +80,11 @@ public static class PlainJson
             output.Raw(json);
     }
 
+    /// <summary>Whether <see cref="WritePayload"/> leaves every value of a schema as it is.</summary>
+    internal static bool IsAsInPayload(Schema schema) =>
+        schema.Type is "string" or "boolean" or "int8" or "int16" or "int32" && !JsonSchemaTypes.IsAny(schema)
+        && DataType.Of(schema) is { IsTemporal: false, Kind: not (LogicalKind.Decimal or LogicalKind.Json) };
+
     /// <summary>Returns the schema of a struct's member; null if it has no such field.</summary>
     /// <param name="name">In JSON, with its quotation marks.</param>
     /// <param name="position">The member's position, which is usually that of its field.</param>

@@ -185,7 +185,7 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
     private async Task RunAsync()
     {
         for (var failures = 0; !_stop.IsCancellationRequested;
-            await Task.Delay(Tick, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing))
+            await SharedTicks.NextAsync(Tick, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing))
         {
             try
             {

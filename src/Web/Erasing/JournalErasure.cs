@@ -62,7 +62,7 @@ internal sealed record JournalErasure(ErasedPlace Place, string Capture, Journal
         }
 
         _commit = commit;
-        var slowest = await JournalConnector.SlowestAsync(connectors, capture, cancellation);
+        var slowest = await JournalTrimming.SlowestAsync(connectors, capture, cancellation);
         if (slowest is null || slowest.Journal != Goal.Journal || slowest.Offset <= checkpoint)
         {
             await WakeIdleAsync(connectors, checkpoint);

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Client.Consuming;
 using Millrace.Connect;
 using Millrace.Connect.Config;
@@ -53,7 +54,7 @@ internal sealed class SourceFeed(
 
         // The tables are copied from the database even while their capture is stopped.
         while (IsStoppedForRehearsal && Latest() is not null)
-            await Task.Delay(Tick, cancellation);
+            await SharedTicks.NextAsync(Tick, cancellation);
         for (var source = Latest(); source is not null && !cancellation.IsCancellationRequested; source = Latest())
         {
             await RunAsync(source, cancellation);
@@ -152,7 +153,7 @@ internal sealed class SourceFeed(
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await NoteFindingsAsync(now, report, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await NoteLagAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await Task.Delay(Tick, cancellation);
+            await SharedTicks.NextAsync(Tick, cancellation);
         }
     }
 

@@ -18,6 +18,7 @@ namespace Millrace.Broker.Io.Disk;
 /// 5. An idle thread sleeps and never spins.
 /// 6. When many partitions are queued, one thread flushes the whole disk for them. No other flush starts meanwhile, so
 /// that the next group can gather.
+/// 7. The few logs of a <see cref="FlushGroup"/> share a flush too, if the disk has little else to write.
 /// </summary>
 internal sealed class LogFlusher : IFlushQueue, IDisposable
 {
@@ -36,6 +37,9 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
     private readonly Worker[] _workers; // one for each thread
     private readonly Action<Notice> _log;
     private readonly List<(Partition Partition, FlushMark? Mark)> _group = []; // of the running shared flush
+    private readonly List<Partition> _held = []; // enqueued while a FlushGroup is open
+    private int _openGroups;
+    private bool _hasTakenGroup; // _group awaits a thread
     private bool _isSharing;
     private bool _isStopping;
 
@@ -103,6 +107,38 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
         }
     }
 
+    public void BeginGroup()
+    {
+        lock (_lock)
+            _openGroups++;
+    }
+
+    /// <summary>Starts all held flushes, also those of other open groups, so that none waits for long.</summary>
+    public void EndGroup()
+    {
+        var isCheap = Shared?.IsWorthwhileForFew == true;
+        int turns;
+        lock (_lock)
+        {
+            _openGroups--;
+            if (isCheap && !_isSharing && _held.Count > 1)
+            {
+                _isSharing = true;
+                _held.ForEach(partition => _group.Add((partition, default)));
+                Volatile.Write(ref _hasTakenGroup, true);
+                turns = 1;
+            }
+            else
+            {
+                _held.ForEach(_queue.Enqueue);
+                turns = _isSharing ? 0 : _held.Count;
+            }
+            _held.Clear();
+        }
+
+        Release(turns);
+    }
+
     /// <summary>Flushes the queued partitions, then stops the threads.</summary>
     public void Dispose()
     {
@@ -119,7 +155,7 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
         while (true)
         {
             _turns.Wait();
-            if (TryTakeAll(isSharing: false))
+            if (Interlocked.Exchange(ref _hasTakenGroup, false) || TryTakeAll(isSharing: false))
                 FlushShared(worker);
             else if (Take(out var isLast) is { } partition)
                 FlushAlone(partition, worker);
@@ -132,6 +168,12 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
     {
         lock (_lock)
         {
+            if (_openGroups > 0)
+            {
+                _held.Add(partition);
+                return;
+            }
+
             _queue.Enqueue(partition);
             if (_isSharing)
                 return;

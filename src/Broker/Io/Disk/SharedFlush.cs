@@ -25,6 +25,9 @@ internal sealed class SharedFlush : ISharedFlush, IDisposable
     /// <summary>A disk writes about this much in the time of one flush, so a long queue may wait for more.</summary>
     private const long KiBPerFlush = 256;
 
+    /// <summary>The few logs of one commit are flushed in parallel, so they must not wait for much else.</summary>
+    private const long MaxDirtyKiBOfFew = 4 * KiBPerFlush;
+
     private const long DirtyCheckMs = 20;
 
     private readonly FileDisk _files;
@@ -48,17 +51,9 @@ internal sealed class SharedFlush : ISharedFlush, IDisposable
     /// <summary>The system call, which a test can make fail.</summary>
     public Action Syncfs { get; init; }
 
-    public bool IsWorthwhile(int flushes)
-    {
-        if (_isReliable && Environment.TickCount64 is var now && now - Volatile.Read(ref _checkedAt) > DirtyCheckMs)
-        {
-            Volatile.Write(ref _checkedAt, now);
-            Volatile.Write(ref _dirtyKiB, DirtyKiB());
-        }
+    public bool IsWorthwhileForFew => IsPossibleBelow(MaxDirtyKiBOfFew);
 
-        return Volatile.Read(ref _dirtyKiB) <= Math.Max(MaxDirtyKiB, flushes * KiBPerFlush)
-            && !_hasFailed && _files.IsOneFileSystem && _disk.Failure is null;
-    }
+    public bool IsWorthwhile(int flushes) => IsPossibleBelow(Math.Max(MaxDirtyKiB, flushes * KiBPerFlush));
 
     public bool TryFlush()
     {
@@ -85,6 +80,18 @@ internal sealed class SharedFlush : ISharedFlush, IDisposable
     }
 
     public void Dispose() => Native.Close(_directory);
+
+    private bool IsPossibleBelow(long dirtyKiB)
+    {
+        if (_isReliable && Environment.TickCount64 is var now && now - Volatile.Read(ref _checkedAt) > DirtyCheckMs)
+        {
+            Volatile.Write(ref _checkedAt, now);
+            Volatile.Write(ref _dirtyKiB, DirtyKiB());
+        }
+
+        return Volatile.Read(ref _dirtyKiB) <= dirtyKiB
+            && !_hasFailed && _files.IsOneFileSystem && _disk.Failure is null;
+    }
 
     private static long DirtyKiB()
     {

@@ -80,14 +80,14 @@ internal sealed partial class CleanerTask(
         double ratio = -1;
         foreach (var partition in topics.OpenIn(Directory))
         {
-            if (!partition.Log.Settings.Compact || partition.Log.IsOffline
+            if (partition.Log.Settings is { Compact: false, StaysSmall: false } || partition.Log.IsOffline
                 || (_failed.TryGetValue(partition.Id, out var retry) && loop.Steady < retry))
                 continue;
             var candidate = Guarded(partition, () =>
             {
                 // A tiered log is compacted in the store, but also only below its active segment.
                 partition.RollForCompaction(loop.Now);
-                return partition.Log.Settings.IsTiered ? null : ToClean(partition);
+                return partition.Log.Settings is { Compact: true, IsTiered: false } ? ToClean(partition) : null;
             });
             if (candidate is { IsDue: true } && candidate.Ratio > ratio)
                 (dirtiest, ratio) = (partition, candidate.Ratio);

@@ -43,6 +43,9 @@ internal sealed class ProduceHandler(LocalReplicas topics, TransactionVerifier v
     private const int MaxKeptBytes = 1 << 20;
     private const int MaxKept = 4;
 
+    /// <summary>Other flushes wait while a group's batches are validated.</summary>
+    private const int MaxGroupedBytes = 64 << 10;
+
     private static readonly Action<object, ErrorCode> NotCommitted = Fail;
 
     /// <summary>A private pool, because records must not change between their validation and their append.</summary>
@@ -80,8 +83,13 @@ internal sealed class ProduceHandler(LocalReplicas topics, TransactionVerifier v
             pending.Loop, new TransactionalProducer(request.TransactionalId!, producer), [.. unverified.Keys],
             adds: pending.Version >= FirstVersionWithEpochs, errors =>
             {
-                var appended = AppendAll(pending, request, partition =>
-                    unverified.IndexOf(partition) is var index and >= 0 ? errors[index] : ErrorCode.None);
+                Appended appended;
+                var sharesFlush = unverified.Count > 1 && kept.Length <= MaxGroupedBytes;
+                using (sharesFlush ? unverified.GetAt(0).Key.GroupFlushes() : default)
+                {
+                    appended = AppendAll(pending, request, partition =>
+                        unverified.IndexOf(partition) is var index and >= 0 ? errors[index] : ErrorCode.None);
+                }
                 Respond(pending, request, appended);
                 KeptRecords.Return(kept);
                 connection.ResumeReads();

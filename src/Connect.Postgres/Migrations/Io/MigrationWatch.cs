@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Connect.Migrations;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
@@ -54,7 +55,7 @@ internal sealed class MigrationWatch(
             var isSettled = changed.Count + round.Gone.Count == 0 && !known.Values.Any(table => table.IsLoose);
             for (var skipped = 0; isSettled && skipped < MaxSkippedRounds && ReferenceEquals(known, migrations.Tables)
                 && filter.Version == selection && await VisibleAsync(session, cancellation) == visible; skipped++)
-                await Task.Delay(Interval, cancellation);
+                await SharedTicks.NextAsync(Interval, cancellation);
         }
     }
 

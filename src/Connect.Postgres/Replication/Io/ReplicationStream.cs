@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
+using Millrace.Base;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Sessions;
@@ -248,11 +249,12 @@ internal sealed class ReplicationStream : IAsyncDisposable
     /// <summary>Sends a status update every interval, and sooner when the confirmed position has advanced.</summary>
     private async Task StatusLoopAsync()
     {
-        using var timer = new PeriodicTimer(_interval < ConfirmTick ? _interval : ConfirmTick);
+        var tick = _interval < ConfirmTick ? _interval : ConfirmTick;
         var sent = Confirmed;
         var silent = 0L;
-        while (await timer.WaitForNextTickAsync(_stop.Token))
+        while (true)
         {
+            await SharedTicks.NextAsync(tick, _stop.Token);
             if (_guard?.Refusal is { } refusal)
             {
                 _connection.Abort(refusal);
@@ -261,7 +263,7 @@ internal sealed class ReplicationStream : IAsyncDisposable
             var due = Math.Min((Delay?.Next(Stored, Environment.TickCount64) ?? Stored).Value, Limit);
             if (due > Confirmed.Value)
                 Volatile.Write(ref _confirmed, (long)due);
-            silent += timer.Period.Ticks;
+            silent += tick.Ticks;
             var wantsKeepalive = _silence.TakeReplyRequest();
             if (!wantsKeepalive && Confirmed == sent && silent < _interval.Ticks)
                 continue;

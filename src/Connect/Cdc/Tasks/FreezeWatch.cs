@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 
@@ -42,11 +43,11 @@ internal sealed class FreezeWatch(SourceRun run, string product)
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var response = request(stop.Token);
         for (var silent = 0; silent < MaxSilentSeconds && !response.IsCompleted; silent++)
-            await Task.Delay(Tick, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await SharedTicks.NextAsync(Tick, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (response.IsCompleted || cancellation.IsCancellationRequested)
         {
             await response;
-            await Task.Delay(Tick, cancellation);
+            await SharedTicks.NextAsync(Tick, cancellation);
             return true;
         }
         await stop.CancelAsync();

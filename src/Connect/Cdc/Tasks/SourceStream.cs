@@ -1,6 +1,7 @@
 using Millrace.Base;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals.Io;
 using Millrace.Connect.Cdc.Snapshots;
 using Millrace.Connect.Config;
@@ -16,7 +17,10 @@ internal sealed class SourceStream : IAsyncDisposable
     /// <summary>How often a position is stored that has moved without records.</summary>
     private const int IdleIntervalMs = 500;
 
-    /// <summary>An idle journal gets a mark for every second sample of the log's end.</summary>
+    /// <summary>How often the end of a log is sampled that has not moved.</summary>
+    private const int QuietIntervalMs = 1000;
+
+    /// <summary>A stored mark has a time that is at least so much later than the last one's.</summary>
     private const int MarkIntervalMs = 900;
 
     /// <summary>A database that takes longer to name the end of its log is taken to be unreachable.</summary>
@@ -33,6 +37,7 @@ internal sealed class SourceStream : IAsyncDisposable
     private readonly ChangeOutput _output;
     private readonly SemaphoreSlim _wake = new(0);
     private readonly int _heartbeatMs;
+    private readonly long _beganAtMs = LogSample.NowMs;
 
     public SourceStream(CaptureContext context, SourceSession session, CaptureOffset start)
     {
@@ -50,6 +55,9 @@ internal sealed class SourceStream : IAsyncDisposable
     public bool FlushOnStop { get; init; } = true;
 
     private bool CanFlush => FlushOnStop && !_context.Output.HasFailed;
+
+    private bool HasUnwritten => !ReferenceEquals(_head.Offset, _head.Written)
+        || _context.Progress.Findings.HasUnstoredFaults || _context.Progress.Searched != _head.Written.Searched;
 
     private bool IsMarkDue => _head.Clock is { } clock
         && Math.Abs(clock.TimeAt(_head.Offset.Log) - _head.Written.CurrentAtMs) >= MarkIntervalMs;
@@ -91,6 +99,9 @@ internal sealed class SourceStream : IAsyncDisposable
         _head.Dispose(); // A signal's sender may still release _wake, which holds no handle.
     }
 
+    private static int UntilTick(int intervalMs) =>
+        (int)SharedTicks.Until(TimeSpan.FromMilliseconds(intervalMs)).TotalMilliseconds;
+
     /// <summary>
     /// Ends the tasks, and commits the whole transactions that were read, unless one is half written. A clean shutdown
     /// first lets the current turn finish.
@@ -116,6 +127,14 @@ internal sealed class SourceStream : IAsyncDisposable
             await _session.FlushedAsync();
     }
 
+    /// <summary>
+    /// In a cluster, a reader may be on another node. The first mark of a stream is stored too, because an erasure
+    /// waits for one from after its restart.
+    /// </summary>
+    private bool TryMarkInMemory() =>
+        _context.Lease is null && _head.Clock is { } clock && _head.Written.CurrentAtMs >= _beganAtMs
+        && _context.Output.TryMark(_head.Written, clock.TimeAt(_head.Offset.Log));
+
     private void Wake() => _wake.Release();
 
     private async Task BesideAsync(Func<CancellationToken, Task> run, CancellationToken cancellation)
@@ -136,11 +155,14 @@ internal sealed class SourceStream : IAsyncDisposable
         try
         {
             timeout.CancelAfter(SampleTimeoutMs);
+            LogPosition? earlier = null;
             await foreach (var sample in _session.SampleAsync(timeout.Token))
             {
                 clock.Add(sample);
                 Wake();
-                await _context.Signals.MarkWanted.WaitAsync(IdleIntervalMs, cancellation);
+                var intervalMs = earlier?.Covers(sample.End) == true ? QuietIntervalMs : IdleIntervalMs;
+                earlier = sample.End;
+                await _context.Signals.MarkWanted.WaitAsync(UntilTick(intervalMs), cancellation);
                 timeout.CancelAfter(SampleTimeoutMs);
             }
         }
@@ -164,12 +186,13 @@ internal sealed class SourceStream : IAsyncDisposable
 
             if (!_context.Signals.IsEmpty)
                 await _signals.ApplyAllAsync(cancellation);
-            else if (isBeat || IsMarkDue || !ReferenceEquals(_head.Offset, _head.Written)
-                || _context.Progress.Findings.HasUnstoredFaults || _context.Progress.Searched != _head.Written.Searched)
+            else if (isBeat || HasUnwritten || (!TryMarkInMemory() && IsMarkDue))
                 await _head.CompleteAsync(cancellation);
             _head.Leave();
-            await _wake.WaitAsync(_heartbeatMs == 0 ? IdleIntervalMs
-                : (int)Math.Clamp(heartbeatAt - Environment.TickCount64, 1, IdleIntervalMs), cancellation);
+            var tickMs = UntilTick(IdleIntervalMs);
+            await _wake.WaitAsync(
+                _heartbeatMs == 0 ? tickMs : (int)Math.Clamp(heartbeatAt - Environment.TickCount64, 1, tickMs),
+                cancellation);
         }
     }
 

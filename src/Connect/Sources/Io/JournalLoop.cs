@@ -1,3 +1,4 @@
+using System.Text;
 using Millrace.Base;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
@@ -31,6 +32,10 @@ internal sealed class JournalLoop(RequestRouter router, ConnectorConfig config, 
     private int _transactions;
     private bool _hasRecords;
 
+    /// <summary>The offset after the last commit, and its place in the source.</summary>
+    private (long Offset, byte[] Source) _written;
+    private volatile StoredCommit? _stored;
+
     public JournalRecovery Recovery { get; private set; } = new(Last: null);
 
     /// <summary>Stored from the next commit on. Set only while no position is queued.</summary>
@@ -48,10 +53,22 @@ internal sealed class JournalLoop(RequestRouter router, ConnectorConfig config, 
         _thread.Start();
     }
 
+    /// <summary>Sets one of the <see cref="IdleMarks"/>, unless a position has yet to be stored. Thread-safe.</summary>
+    /// <param name="last">The last position that was queued.</param>
+    public bool TryMark(ISourceOffset last, long currentAtMs)
+    {
+        if (_stored is not { } stored || !ReferenceEquals(stored.End, last))
+            return false;
+        var source = Encoding.UTF8.GetString(stored.Source);
+        IdleMarks.Set(new JournalPosition(Facts.Id, stored.Offset, source) { CurrentAtMs = currentAtMs });
+        return true;
+    }
+
     public void Dispose()
     {
         _stop.Cancel();
         _thread?.Join();
+        IdleMarks.Remove(Facts.Id);
         _stop.Dispose();
         _frames.Dispose();
     }
@@ -123,7 +140,9 @@ internal sealed class JournalLoop(RequestRouter router, ConnectorConfig config, 
         if (end.CurrentAtMs > 0)
             _currentAtMs = end.CurrentAtMs;
         var state = end is VerbatimOffset verbatim ? verbatim.StateJson : offsets.TakeState(end, isDue: false);
-        writer.Commit(end.ToJson(), _currentAtMs, Facts, state);
+        var position = end.ToJson();
+        writer.Commit(position, _currentAtMs, Facts, state);
+        _written = (_frames.NextOffset, position);
         _transactions += _hasRecords ? 1 : 0;
         (_end, _hasRecords) = (end, false);
     }
@@ -133,10 +152,13 @@ internal sealed class JournalLoop(RequestRouter router, ConnectorConfig config, 
         if (_end is null)
             return;
         queue.Pending.Committed();
+        _stored = new StoredCommit(_end, _written.Offset, _written.Source);
         if (_end is not VerbatimOffset)
             committed(_end, _transactions);
         _waiting.ForEach(waits => waits.SetResult());
         _waiting.Clear();
         (_end, _transactions) = (null, 0);
     }
+
+    private sealed record StoredCommit(ISourceOffset End, long Offset, byte[] Source);
 }

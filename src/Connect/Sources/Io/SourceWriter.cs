@@ -97,6 +97,9 @@ internal sealed class SourceWriter : IDisposable
         return ranges.Values.All(range => range.IsDone) ? new(null, null) : await FenceAsync(cancellation);
     }
 
+    /// <inheritdoc cref="JournalLoop.TryMark"/>
+    public bool TryMark(ISourceOffset last, long currentAtMs) => _journal?.TryMark(last, currentAtMs) == true;
+
     /// <inheritdoc cref="OffsetStore.ReadPartitionsAsync"/>
     public Task<PartitionOffsets> ReadPartitionsAsync(CancellationToken cancellation) =>
         _offsets.ReadPartitionsAsync(cancellation);

@@ -25,6 +25,7 @@ internal sealed record CleaningRules(
 /// 1. A fully retained batch is copied unchanged; a filtered one keeps its offsets, sequence, producer and codec.
 /// 2. The first cleaning that retains a tombstone, or a marker with no data left, sets the batch's delete horizon. A
 /// cleaning after the horizon drops it, if <see cref="RemovesExpired"/>.
+/// 3. A log that <see cref="LogSettings.StaysSmall"/> drops such a commit marker at once, unless it is the last one.
 /// </summary>
 internal sealed class BatchFilter(CleaningRules rules)
 {
@@ -56,8 +57,9 @@ internal sealed class BatchFilter(CleaningRules rules)
             isObsolete = rules.Transactions.OnData(batch);
         }
 
-        bool isDropped = isObsolete && (!batch.IsControl || IsPastHorizon(batch));
-        if (isDropped && batch.IsControl && batch.Count > 0)
+        bool isRedundant = isObsolete && IsRedundantCommit(batch);
+        bool isDropped = isObsolete && (!batch.IsControl || isRedundant || IsPastHorizon(batch));
+        if (isDropped && batch.IsControl && batch.Count > 0 && !isRedundant)
             RemovedBelow = new Offset(batch.LastOffset + 1);
         bool staysEmpty = batch.LastOffset + 1 == rules.End.Value
             || (batch.HasProducerId && rules.LastRecords.TryGetValue(batch.ProducerId, out LastRecord last)
@@ -149,6 +151,15 @@ internal sealed class BatchFilter(CleaningRules rules)
         RemovedBelow = new Offset(batch.LastOffset + 1);
         return false;
     }
+
+    /// <summary>
+    /// Whether no reader needs a marker whose transaction has no data left. A reader that has that data ends it with the
+    /// marker of the producer's next transaction, and later records replace the data whatever that marker says.
+    /// </summary>
+    private bool IsRedundantCommit(scoped in RecordBatch batch) =>
+        rules.Settings.StaysSmall && RemovesExpired && batch.IsControl && CleanedTransactions.IsCommit(batch)
+        && rules.LastRecords.TryGetValue(batch.ProducerId, out LastRecord last)
+        && last.LastDataOffset > batch.LastOffset;
 
     private bool IsPastHorizon(scoped in RecordBatch batch) =>
         RemovesExpired && batch.HasDeleteHorizon && batch.BaseTimestamp <= rules.Now.Milliseconds;

@@ -47,17 +47,26 @@ internal sealed class CleanedTransactions
     {
         remaining = null;
         Enter(batch.LastOffset);
-        RecordEnumerator records = batch.Records(batch.RecordBytes);
-        if (!records.MoveNext())
+        if (TypeOf(batch) is not { } type)
             return true;
-        ReadOnlySpan<byte> key = records.Current.Key;
-        short type = key.Length < 2 * sizeof(short) ? (short)-1 : BinaryPrimitives.ReadInt16BigEndian(key[2..]);
         if (type is not (Abort or Commit))
             return false;
         bool hasData = _withData.Remove(batch.ProducerId);
         if (type == Abort && _aborted.Remove(batch.ProducerId, out AbortedTransaction aborted) && hasData)
             remaining = aborted;
         return !hasData;
+    }
+
+    public static bool IsCommit(scoped in RecordBatch marker) => TypeOf(marker) == Commit;
+
+    /// <summary>Returns null for an emptied batch.</summary>
+    private static short? TypeOf(scoped in RecordBatch marker)
+    {
+        RecordEnumerator records = marker.Records(marker.RecordBytes);
+        if (!records.MoveNext())
+            return null;
+        ReadOnlySpan<byte> key = records.Current.Key;
+        return key.Length < 2 * sizeof(short) ? (short)-1 : BinaryPrimitives.ReadInt16BigEndian(key[2..]);
     }
 
     private void Enter(long offset)

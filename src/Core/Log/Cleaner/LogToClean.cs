@@ -22,6 +22,9 @@ internal sealed record LogToClean(
     long CleanableBytes,
     bool IsOverdue)
 {
+    /// <summary>A log that <see cref="LogSettings.StaysSmall"/> keeps a smaller active segment open.</summary>
+    private const int MinRolledBytes = 256 << 10;
+
     public double Ratio => CleanableBytes == 0 ? 0 : (double)CleanableBytes / (CleanBytes + CleanableBytes);
 
     public bool IsDue => CleanableBytes > 0 && (IsOverdue || Ratio > Log.Settings.MinCleanableDirtyRatio);
@@ -70,12 +73,18 @@ internal sealed record LogToClean(
         return new LogToClean(log, firstDirty, firstUncleanable, clean, cleanable, isOverdue);
     }
 
-    /// <summary>Whether the active segment, which is never cleaned, is older than max.compaction.lag.ms.</summary>
+    /// <summary>
+    /// Whether the active segment, which is never cleaned or deleted, is older than max.compaction.lag.ms, or has much
+    /// of what a log that <see cref="LogSettings.StaysSmall"/> could drop.
+    /// </summary>
     public static bool NeedsRoll(PartitionLog log, Instant now)
     {
         Segment active = log.Segments[^1];
+        if (log.Settings.StaysSmall && active.Size >= MinRolledBytes
+            && (log.Settings.Compact ? 2 * active.Size > log.SizeInBytes : active.Size >= log.SizeInBytes / 8))
+            return true;
         long first = active.FirstTimestamp >= 0 ? active.FirstTimestamp : active.Created.Milliseconds;
-        return active.Size > 0 && now.Milliseconds - first > log.Settings.MaxCompactionLagMs;
+        return log.Settings.Compact && active.Size > 0 && now.Milliseconds - first > log.Settings.MaxCompactionLagMs;
     }
 
     /// <summary>Rounds an offset down to the base offset of its segment.</summary>

@@ -66,6 +66,12 @@ internal abstract class EventFormat
         return row with { Key = encoded.Key.Array is null ? null : encoded.Key.ToArray(), Value = [.. encoded.Value] };
     }
 
+    /// <summary>The schema of the rows in a plain connector's event; null if it has none.</summary>
+    public Schema? RowSchemaOf(ReadRecord record) => record.ValueBytes.IsNull ? null
+        : TrySplit(record.ValueBytes)?.Schema.Fields?.FirstOrDefault(field => field.Name == "after")?.Schema;
+
+    public Schema? KeySchemaOf(ReadRecord record) => record.KeyBytes.IsNull ? null : TrySplit(record.KeyBytes)?.Schema;
+
     /// <summary>Converts a record of no table, such as the end of a transaction.</summary>
     public virtual SourceRecord EncodeOther(string topic, ReadRecord record)
     {
