@@ -47,6 +47,8 @@ public static class Program
         ThreadPool.SetMinThreads(Math.Max(MinPoolThreads, Environment.ProcessorCount), completionPortThreads: 1);
         if (arguments is ["server", ..] or ["up", UpCommand.HostOption, ..])
             new Thread(Broker.Hosting.Node.Prepare) { IsBackground = true }.Start();
+        if (arguments is ["server" or "connect", ..] or ["up", UpCommand.HostOption, ..])
+            PrecompiledCode.LoadWithDriver();
         if (arguments is not ["demo", ..]) // it draws a screen, and all names on it are its own
             Terminal.Protect(text => ArgumentSecrets.Redact(text, arguments));
         return Run(arguments, (parsed, configuration) => parsed.Invoke(configuration));

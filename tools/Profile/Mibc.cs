@@ -14,7 +14,8 @@ internal static class Mibc
 {
     public static void Write(string path, IEnumerable<MethodBase> methods)
     {
-        using var module = ModuleDefinition.CreateModule("start", ModuleKind.Dll);
+        using var module = ModuleDefinition.CreateModule(
+            "start", new ModuleParameters { Kind = ModuleKind.Dll, ReflectionImporterProvider = new Importers() });
         var dictionary = Define(module, "AssemblyDictionary");
         foreach (var group in methods.Where(CanBeNamed).GroupBy(Assemblies))
         {
@@ -57,5 +58,25 @@ internal static class Mibc
         return string.Concat(types.SelectMany(Parts).Select(type => $"{type.Assembly.GetName().Name};").Distinct());
 
         static IEnumerable<Type> Parts(Type type) => type.GenericTypeArguments.SelectMany(Parts).Prepend(type);
+    }
+
+    private sealed class Importers : IReflectionImporterProvider
+    {
+        public IReflectionImporter GetReflectionImporter(ModuleDefinition module) => new Importer(module);
+    }
+
+    /// <summary>
+    /// Generic code over reference types is compiled once, for the type __Canon. The compiler skips such a method
+    /// unless the profile has that type in an assembly of its own.
+    /// </summary>
+    private sealed class Importer : DefaultReflectionImporter
+    {
+        private readonly AssemblyNameReference _canon = new("System.Private.Canon", new Version(0, 0, 0, 0));
+
+        public Importer(ModuleDefinition module)
+            : base(module) => module.AssemblyReferences.Add(_canon);
+
+        protected override IMetadataScope ImportScope(Type type) =>
+            type.FullName == "System.__Canon" ? _canon : base.ImportScope(type);
     }
 }

@@ -25,7 +25,8 @@ internal sealed class SoakScene : IAsyncDisposable
 
     public static readonly TimeSpan RoundTime = TimeSpan.FromSeconds(45);
 
-    private readonly int _sqlPort = FreePort.Next(), _hookPort = FreePort.Next();
+    private readonly int _hookPort = FreePort.Next();
+    private readonly SqlPort _sql = new();
     private readonly PrivatePostgres _postgres;
     private readonly MillraceServer _server;
     private readonly WebApplication _receiver;
@@ -34,12 +35,15 @@ internal sealed class SoakScene : IAsyncDisposable
     private SoakScene(PrivatePostgres postgres)
     {
         _postgres = postgres;
-        _server = MillraceServer.At($"127.0.0.1:{FreePort.Next()}", "--sql", $"127.0.0.1:{_sqlPort}");
-        _server.Environment = ["MILLRACE_COMPATIBILITY=0.7", ProcessMeter.KeepsJitThread];
+        _server = _sql.NewServer(ProcessMeter.KeepsJitThread);
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, _hookPort));
         _receiver = builder.Build();
-        _receiver.Run(_ => Task.FromResult(Interlocked.Increment(ref _requests)));
+        _receiver.Run(_ =>
+        {
+            Interlocked.Increment(ref _requests);
+            return Task.CompletedTask;
+        });
     }
 
     private string Url => Replica.UrlOf(_postgres.Port, Name);
@@ -85,9 +89,9 @@ internal sealed class SoakScene : IAsyncDisposable
     {
         const string Digest = "SELECT sum(hashtext(t::text)) FROM items t";
         Assert.Equal(await _postgres.ScalarAsync<long>(Name, Digest), await _postgres.ScalarAsync<long>(Copy, Digest));
-        await InSqlAsync("FLUSH");
+        await _sql.RunAsync("FLUSH");
         Assert.Equal(await _postgres.ScalarAsync<decimal>(Name, $"SELECT sum(shelf * stock) FROM ({Totals}) t"),
-            await InSqlAsync("SELECT sum(shelf * stock) FROM totals"));
+            await _sql.RunAsync("SELECT sum(shelf * stock) FROM totals"));
         await CommandAsync("verify", Stream);
         Assert.True(Interlocked.Read(ref _requests) > Rows, "the webhook has got no changes");
     }
@@ -123,8 +127,8 @@ internal sealed class SoakScene : IAsyncDisposable
         await CommandAsync("replicate", Url, Replica.UrlOf(_postgres.Port, Copy), "--allow-drops");
         await CommandAsync("stream", Url);
         await CommandAsync("replicate", Url, $"http://:{new string('A', 32)}@127.0.0.1:{_hookPort}/", "--name", Hook);
-        await InSqlAsync($"CREATE SOURCE shop FROM '{Url}' FOR ALL TABLES");
-        await InSqlAsync($"CREATE MATERIALIZED VIEW totals AS {Totals}");
+        await _sql.RunAsync($"CREATE SOURCE shop FROM '{Url}' FOR ALL TABLES");
+        await _sql.RunAsync($"CREATE MATERIALIZED VIEW totals AS {Totals}");
     }
 
     private async Task RestartAsync(int round)
@@ -133,6 +137,7 @@ internal sealed class SoakScene : IAsyncDisposable
         {
             await _server.Kill();
             await _server.StartAgain();
+            await ShortenTombstonesAsync();
         }
         if (round % RoundsPerCycle == 2)
             await CommandAsync("connector", "restart", $"{Name}-source");
@@ -141,6 +146,15 @@ internal sealed class SoakScene : IAsyncDisposable
         await _postgres.SqlAsync(Name, "VACUUM ANALYZE");
         await _postgres.StopAsync();
         await _postgres.BootAsync();
+    }
+
+    /// <summary>SQL's changelog keeps the key of a deleted row for a week, for which five minutes stand in.</summary>
+    private async Task ShortenTombstonesAsync()
+    {
+        var partition = Path.GetFileName(Directory.GetDirectories(_server.Data, "*-changelog-0").Single());
+        await using var command = MillraceServer.Run(
+            "topic", "alter", partition[..^"-0".Length], "-c", "delete.retention.ms=300000", "-b", _server.Bootstrap);
+        Assert.True(await command.Exit(CancellationToken.None) == 0, command.Errors);
     }
 
     /// <summary>Updates five items, and passes a job through the queue, in each transaction.</summary>
@@ -170,13 +184,4 @@ internal sealed class SoakScene : IAsyncDisposable
     }
 
     private Task CommandAsync(params string[] arguments) => Pipeline.CommandAsync(_server, arguments);
-
-    private async Task<object?> InSqlAsync(string sql)
-    {
-        await using var connection = new NpgsqlConnection(
-            $"Host=127.0.0.1;Port={_sqlPort};Username=ann;Database=millrace;Pooling=false;Command Timeout=120");
-        await connection.OpenAsync();
-        await using var command = new NpgsqlCommand(sql, connection);
-        return await command.ExecuteScalarAsync();
-    }
 }

@@ -120,7 +120,7 @@ internal sealed class LargeSchemaPart(
         await target.CreateDatabaseAsync(Dumped, $"OWNER {Owner}");
         var theirs = await SecondsAsync(Dumped, () => DumpAsync(Dumped));
         var ours = await SecondsAsync(Name, () => NewPipeline().CopyAsync(Name, ""));
-        report.Add(new Row($"{Title}, {label}, beside pg_dump and psql, s", ours, theirs) { AtMost = 3 });
+        report.Add(new Row($"{Title}, {label}, beside pg_dump and psql, s", ours, theirs) { AtMost = 2.5 });
 
         async Task<Spread> SecondsAsync(string database, Func<Task> copy)
         {

@@ -28,9 +28,17 @@ internal sealed class ReplicatePart(
         await part.WarmUpAsync();
         if (Plan.Has("replicate") || Plan.Has("replicate-application"))
             await part.MeasureAsync(Workload.OfApplication(Plan.Rows), copyGoals: (1.3, 0.9), measuresLatency: true);
-        if (!Plan.Has("replicate"))
-            return;
-        await part.MeasureAsync(Workload.OfPgbench(Plan.Rows), copyGoals: (0.9, 0.5), measuresLatency: false);
+        if (Plan.Has("replicate"))
+            await part.MeasureAsync(Workload.OfPgbench(Plan.Rows), copyGoals: (0.9, 0.5), measuresLatency: false);
+    }
+
+    public static async Task RunLargeAsync(Report report)
+    {
+        await using var source = await PrivatePostgres.StartAsync(SourceDatabase.Settings);
+        await using var target = await PrivatePostgres.StartAsync(SourceDatabase.Settings);
+        await using var server = await MillraceServer.Start();
+        var part = new ReplicatePart(source, target, server, report);
+        await part.WarmUpAsync();
         part.MeasureLarge();
     }
 

@@ -122,6 +122,8 @@ public sealed class TableTests
         ["many-nodes"] = () => LargeClusterPart.RunAsync(report),
         ["saturated"] = () => SaturatedPart.RunAsync(report),
         ["erase"] = () => ErasePart.RunAsync(report),
+        ["stream"] = () => StreamPart.RunAsync(report),
+        ["replicate-large"] = () => ReplicatePart.RunLargeAsync(report),
         ["webhooks"] = () => WebhooksPart.RunAsync(report),
         ["pgbench"] = () => PgbenchPart.RunAsync(report),
     };

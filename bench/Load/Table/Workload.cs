@@ -76,6 +76,40 @@ internal sealed record Workload(
             """, ["customers", "orders", "carts"]);
     }
 
+    /// <summary>A help desk: tickets of seven columns, their users and notes. A transaction has two or four changes.
+    /// </summary>
+    public static Workload OfHelpDesk(int size)
+    {
+        var users = size / 10;
+        var tickets = "INSERT INTO tickets (owner, title, state, price, due, changed_at) "
+            + $"SELECT {Any(users)}, 'Ticket ' || md5(n::text), 'open', n % 50000 / 100.0, current_date + n % 300, "
+            + "clock_timestamp()";
+        return new("helpdesk", $"""
+            CREATE TABLE users (id bigserial PRIMARY KEY, email text NOT NULL UNIQUE, credits int, is_active boolean);
+            CREATE TABLE tickets (id bigserial PRIMARY KEY, owner bigint NOT NULL, title text, state text,
+                price numeric(10, 2), due date, changed_at timestamptz);
+            CREATE TABLE notes (id bigserial PRIMARY KEY, ticket bigint NOT NULL, body text, at timestamptz);
+            CREATE INDEX ON tickets (owner);
+            CREATE INDEX ON notes (ticket);
+            {Ticks}
+            """, $"""
+            INSERT INTO users (email, credits, is_active)
+                SELECT 'user' || n || '@example.com', 0, true FROM generate_series(1, {users}) n;
+            {tickets} FROM generate_series(1, {size}) n;
+            INSERT INTO notes (ticket, body, at) SELECT n, md5(n::text), now() FROM generate_series(1, {users}) n
+            """, $"""
+            DECLARE solved bigint := {Any(size)};
+            BEGIN
+                UPDATE tickets SET state = 'solved', changed_at = now() WHERE id = solved;
+                INSERT INTO notes (ticket, body, at) VALUES (solved, md5(n::text), now());
+                IF n % 2 = 0 THEN
+                    UPDATE users SET credits = credits + 1 WHERE id = 1 + solved % {users};
+                    {tickets};
+                END IF;
+            END;
+            """, ["users", "tickets", "notes"]);
+    }
+
     /// <summary>Commits so many transactions. They need no flushes of their own, because only their log is read.
     /// </summary>
     public string Backlog(int transactions) => $"""

@@ -1,4 +1,3 @@
-using Millrace.Base;
 using Millrace.Base.Config;
 using Millrace.Client.Routing;
 

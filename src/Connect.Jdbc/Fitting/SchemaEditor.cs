@@ -89,7 +89,7 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
             await AtomicallyAsync(() => AddAsync(table, step, cancellation), cancellation);
     }
 
-    /// <summary>The same in one transaction, for tables whose steps cost less than their commits.</summary>
+    /// <summary>The same in one transaction, for new tables whose steps cost less than their commits.</summary>
     public async Task CompleteAtOnceAsync(
         (string Table, List<MigrationStep> Steps)[] tables, CancellationToken cancellation)
     {
@@ -97,6 +97,8 @@ internal sealed class SchemaEditor(Database database, TargetContext context)
             await _runner.RequireNoCodeAsync(table, steps, cancellation);
         await AtomicallyAsync(async () =>
         {
+            if (await _runner.TryTogetherAsync([.. tables.SelectMany(it => it.Steps)], cancellation))
+                return;
             foreach (var (table, steps) in tables)
             {
                 foreach (var step in steps)

@@ -25,6 +25,9 @@ internal sealed class TargetSchema(
     private const int TablesAtOnce = 20;
 
     private readonly SchemaEditor _editor = new(database, context);
+
+    /// <summary>An editor for each session that builds indexes, because each new one would query the catalog.</summary>
+    private readonly ConcurrentDictionary<Database, SchemaEditor> _indexers = [];
     private readonly TargetDefinitions _catalog = new(database);
     private readonly TopicNaming _topics = new(context.Capture);
 
@@ -136,7 +139,7 @@ internal sealed class TargetSchema(
             || !(difference.GetsKeyLast
                 || difference.Wanted.AllParts.Any(part => IsIndex(part) && !difference.Parts.IsEarly(part))))
             return;
-        var editor = new SchemaEditor(connection, context);
+        var editor = _indexers.GetOrAdd(connection, session => new SchemaEditor(session, context));
         if (_smallAndNew.TryRemove(difference.Name, out var created))
             await editor.CompleteAtOnceAsync([(name, difference.Additions(created, IsIndex))], cancellation);
         else if (await new TargetDefinitions(connection).FindAsync(difference.Name, cancellation) is { } present)

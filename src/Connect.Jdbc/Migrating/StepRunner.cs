@@ -128,6 +128,21 @@ internal sealed class StepRunner(
         return null;
     }
 
+    /// <summary>
+    /// Sends steps on which nothing in the target depends in one request. Returns false if none has taken effect, and
+    /// they must be tried one by one.
+    /// </summary>
+    public async Task<bool> TryTogetherAsync(List<MigrationStep> steps, CancellationToken cancellation)
+    {
+        var statements = steps.ConvertAll(step => step.Sql);
+        var canBeUndone = database is { HasTransactionalDdl: true, IsInTransaction: true };
+        if (!canBeUndone || steps.Count < 2 || await _code.FindAsync(statements, cancellation) is not null
+            || await database.TryAsync(string.Join(";\n", statements), cancellation) is not null)
+            return false;
+        statements.ForEach(Report);
+        return true;
+    }
+
     public void Warn(string table, MigrationStep step, DbException refusal) => found?.Invoke(
         new Finding(Incomplete, Refusal(step, refusal), refusal is UsersViewException view
             ? $"{view.Cure}, and run " + Remedy.Resync(database.Settings.Connector, table)
@@ -198,9 +213,14 @@ internal sealed class StepRunner(
                 { Severity = Severity.Hint, Table = table });
             sql = other;
         }
+        Report(sql);
+        return null;
+    }
+
+    private void Report(string sql)
+    {
         log.Info($"Changed the target's schema: {sql.As("sql")}");
         altered?.Invoke(sql);
-        return null;
     }
 
     /// <summary>A table's columns and a function's body follow on further lines.</summary>

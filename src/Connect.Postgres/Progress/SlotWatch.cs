@@ -1,4 +1,5 @@
 using Millrace.Base;
+using Millrace.Client;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;

@@ -15,12 +15,16 @@ internal static class PostgresUses
             WHERE classid = 'pg_type'::regclass AND objid = id AND deptype = 'e'))
         """;
 
-    /// <summary>An array with the OIDs of the sequences that it owns or calls, and of some other relations.</summary>
+    /// <summary>
+    /// An array with the OIDs of the sequences that it owns or calls, and of some other relations. With old statistics,
+    /// a join would read the dependencies of all defaults for each table.
+    /// </summary>
     public const string Sequences = """
         ARRAY(SELECT objid FROM pg_depend
             WHERE refclassid = 'pg_class'::regclass AND refobjid = r.oid AND classid = refclassid
-          UNION SELECT refobjid FROM pg_attrdef d JOIN pg_depend ON classid = 'pg_attrdef'::regclass AND objid = d.oid
-            WHERE adrelid = r.oid AND refclassid = 'pg_class'::regclass)
+          UNION SELECT refobjid FROM pg_depend WHERE classid = 'pg_attrdef'::regclass
+            AND objid = ANY (ARRAY(SELECT oid FROM pg_attrdef WHERE adrelid = r.oid))
+            AND refclassid = 'pg_class'::regclass)
         """;
 
     /// <summary>The <see cref="UsedObject.Shape"/> of the type t.</summary>

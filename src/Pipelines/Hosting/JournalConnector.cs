@@ -1,16 +1,14 @@
-using Millrace.Base;
+using Millrace.Client;
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
-using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Running;
 using Millrace.Pipelines.Status;
-using Millrace.Pipelines.Targets;
 using Millrace.Pipelines.Topics;
 
 namespace Millrace.Pipelines.Hosting;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Millrace.Base;
+using Millrace.Client;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;

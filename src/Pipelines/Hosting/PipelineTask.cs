@@ -1,4 +1,4 @@
-using Millrace.Base;
+using Millrace.Client;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;

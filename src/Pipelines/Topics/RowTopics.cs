@@ -1,7 +1,5 @@
 using System.Text;
-using Millrace.Client;
 using Millrace.Client.Consuming;
-using Millrace.Client.Groups;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Connect;
@@ -13,7 +11,6 @@ using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Pipelines.Topics.Formats;
-using Millrace.Protocol;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;

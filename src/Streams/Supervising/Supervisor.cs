@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Millrace.Base;
+using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Millrace.Base;
+using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Connect;
 using Millrace.Connect.Config;

@@ -21,6 +21,27 @@ internal static class FoldedTopics
         return topics.ToDictionary(topic => topic, topic => Fold(records[topic], hasEvents));
     }
 
+    /// <summary>Gives rows the columns that a stream's migrations announce. No name may have had two columns.</summary>
+    public static List<Row> Migrated(List<Row> rows, string topic, IEnumerable<TopicRecord> migrations)
+    {
+        foreach (var migration in migrations.Select(record => PayloadOf(record.Value ?? "{}")))
+        {
+            if (!migration.TryGetProperty("added", out var added) || !migration.GetProperty("topic").ValueEquals(topic))
+                continue;
+            foreach (var row in rows)
+            {
+                foreach (var (former, present) in RowOf(migration.GetProperty("renamed")) ?? [])
+                {
+                    if (row.Remove(former, out var value))
+                        row[present!] = value;
+                }
+                foreach (var (column, value) in RowOf(added) ?? [])
+                    row.TryAdd(column, value);
+            }
+        }
+        return rows;
+    }
+
     /// <summary>
     /// Removes the differences that a topic may have. An event keeps the columns of its time, and compaction can
     /// remove the only event that has a large value.

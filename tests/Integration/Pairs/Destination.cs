@@ -45,8 +45,9 @@ internal sealed class StreamDestination(string bootstrap, string prefix) : IDest
 
     public Task<List<string>> TablesAsync() => Task.Run(() => Topics().ConvertAll(topic => topic[prefix.Length..]));
 
-    public Task<List<Row>> RowsAsync(string table) =>
-        Task.Run(() => FoldedTopics.Read(bootstrap, [prefix + table], hasEvents: true)[prefix + table]);
+    public Task<List<Row>> RowsAsync(string table) => Task.Run(() => FoldedTopics.Migrated(
+        FoldedTopics.Read(bootstrap, [prefix + table], hasEvents: true)[prefix + table], prefix + table,
+        TopicReader.Read(bootstrap, [$"{prefix.Split('.')[0]}.migrations"])));
 
     public Task<string> DumpAsync() =>
         Task.Run(() => string.Join('\n', TopicReader.Read(bootstrap, Topics()).Select(record => record.AllText)));

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Confluent.Kafka;
+using Millrace.Base.Owning;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Migrations;
 using Millrace.Integration.Restoring;
@@ -167,6 +168,96 @@ public sealed class StreamCommandTests(PipelineServers servers) : IClassFixture<
         static JsonNode RowOf(JsonNode change) => (change["data"] ?? change)["after"]!;
     }
 
+    [Theory]
+    [InlineData("json")]
+    [InlineData("avro")]
+    [InlineData("protobuf")]
+    public async Task WithTheNewDefaultsAConstantAndARenameAreOnlyAnnounced(string format)
+    {
+        await _source.RunAsync("INSERT INTO orders VALUES (2, 1, 'second'), (3, 2, NULL)");
+        await _server.RunAsync(0, "stream", _url, "--name", _name, "--events", format, "--compatibility", "0.7");
+
+        await _source.RunAsync("""
+            ALTER TABLE orders ADD fee numeric(4, 2) DEFAULT 1.5, ADD due date DEFAULT '2027-03-01', ADD empty int;
+            ALTER TABLE orders RENAME note TO remark; UPDATE orders SET fee = NULL WHERE id = 2
+            """);
+        await CommandAsync(0, "wait");
+
+        var announced = Events($"{_name}.migrations")[^1];
+        Assert.Equal("""{"fee":"1.50","due":"2027-03-01","empty":null}""", announced["added"]!.ToJsonString());
+        Assert.Equal("""{"note":"remark"}""", announced["renamed"]!.ToJsonString());
+        await _server.Kill();
+        await _server.StartAgain();
+        await _source.RunAsync("ALTER TABLE orders RENAME fee TO \"the charge\"");
+        await CommandAsync(0, "wait");
+        Assert.Equal(4, RecordsOfOrders());
+        Assert.Contains("3 rows of the source, 0 differ", await CommandAsync(0, "verify"));
+
+        // The old events of a reused name would pass for the new column's.
+        await _source.RunAsync("ALTER TABLE orders ADD note text DEFAULT 'new'");
+        await CommandAsync(0, "wait");
+        Assert.Equal(7, RecordsOfOrders());
+        Assert.Contains("3 rows of the source, 0 differ", await CommandAsync(0, "verify"));
+    }
+
+    [Fact]
+    public async Task AVerificationFindsARowThatLacksMoreThanAnAnnouncedConstant()
+    {
+        await _server.RunAsync(0, "stream", _url, "--name", _name, "--compatibility", "0.7");
+        await _source.RunAsync("ALTER TABLE orders ADD fee int DEFAULT 7");
+        await CommandAsync(0, "wait");
+        await _source.RunAsync("UPDATE orders SET fee = 8");
+        await CommandAsync(0, "wait");
+        var old = TopicReader.Read(_server.Bootstrap, [Orders])[0];
+        var config = new ProducerConfig { BootstrapServers = _server.Bootstrap, ClientId = Ownership.ConnectClient };
+        using var producer = new ProducerBuilder<string?, string?>(config).Build();
+
+        await producer.ProduceAsync(
+            Orders, new() { Key = old.Key, Value = old.Value }, TestContext.Current.CancellationToken);
+
+        Assert.Contains("1 differ", await CommandAsync(1, "verify"));
+    }
+
+    [Theory]
+    [InlineData("0.6")]
+    [InlineData("0.7")]
+    public async Task ARefillOfALongTopicReadsItsTableInstead(string defaults)
+    {
+        await _server.RunAsync(0, "stream", _url, "--name", _name, "--compatibility", defaults, "--resend-rows");
+        await _source.RunAsync("""
+            INSERT INTO orders SELECT n, 0 FROM generate_series(2, 100) n; ANALYZE orders;
+            DO $$ BEGIN FOR i IN 1..110 LOOP UPDATE orders SET total = i; END LOOP; END $$
+            """);
+        await CommandAsync(0, "wait");
+        var before = RecordsOfOrders();
+
+        await _source.RunAsync("ALTER TABLE orders ADD fee int DEFAULT 7");
+        await CommandAsync(0, "wait");
+
+        Assert.Equal(Enumerable.Repeat(7, 100), Events(Orders).Skip(before).Select(it => (int)it["after"]!["fee"]!));
+        Assert.Contains("many more events than it has rows", _server.Errors);
+        await CommandAsync(0, "verify");
+    }
+
+    [Fact]
+    public async Task AnIdleCaptureStaysCurrentWithoutWritingItsJournal()
+    {
+        await StreamAsync();
+        var config = new ConsumerConfig { BootstrapServers = _server.Bootstrap, GroupId = "ends" };
+        using var consumer = new ConsumerBuilder<Ignore, Ignore>(config).Build();
+
+        // Each wait needs a mark from after its start. Other databases of the server move the log now and then.
+        await Poll.Until(async () =>
+        {
+            var end = JournalEnd();
+            await CommandAsync(0, "wait");
+            await CommandAsync(0, "wait");
+            return JournalEnd() == end;
+        }, () => $"the journal ends at {JournalEnd()}");
+
+        long JournalEnd() => consumer.QueryWatermarkOffsets(new($"{_name}-journal", 0), Librdkafka.Timeout).High;
+    }
+
     [Fact]
     public async Task ARowWithANewKeyHasItsUnchangedLargeValue()
     {
@@ -257,6 +348,8 @@ public sealed class StreamCommandTests(PipelineServers servers) : IClassFixture<
         .. TopicReader.Read(_server.Bootstrap, [topic]).Select(it => it.Value).OfType<string>()
             .Select(value => JsonNode.Parse(value)!),
     ];
+
+    private int RecordsOfOrders() => TopicReader.Read(_server.Bootstrap, [Orders]).Count;
 
     private string Totals() => string.Join(' ',
         Librdkafka.Values(_server.Bootstrap, Orders).Select(it => (string?)JsonNode.Parse(it)!["after"]!["total"]));

@@ -52,6 +52,7 @@ public sealed class Projects
                 "NJsonSchema.CodeGeneration.CSharp", "NJsonSchema.CodeGeneration.TypeScript",
             ]),
         ["Links"] = (["Admin", "Pipelines"], []),
+        ["Precompiled"] = ([], []),
         ["Mqtt"] = (["Web"], ["MQTTnet"]),
         ["Demo"] =
             (["Credentials", "Protocol"],
@@ -59,7 +60,7 @@ public sealed class Projects
         ["Bench"] = (["Broker", "Client", "Demo"], ["Confluent.Kafka", "HdrHistogram"]),
         ["Millrace"] = (
             [
-                "Connect.PubSub", "Connect.ClickHouse", "Backups", "Links", "Mqtt",
+                "Connect.PubSub", "Connect.ClickHouse", "Backups", "Links", "Mqtt", "Precompiled",
                 "Protocol", "Core", "Broker", "Schemas", "Connect", "Connect.Postgres", "Admin", "Streams", "Web",
                 "Bench", "Broker.Etcd", "Demo", "Connect.Jdbc", "ObjectStores", "Connect.Objects",
                 "Connect.Http", "Connect.Mongo", "Connect.MySql", "Connect.Redis", "Connect.SqlServer",

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using Millrace.Base;
+using Millrace.Client;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Sessions;

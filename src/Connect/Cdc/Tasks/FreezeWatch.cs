@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Millrace.Base;
+using Millrace.Client;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 

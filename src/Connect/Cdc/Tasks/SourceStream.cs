@@ -1,4 +1,5 @@
 using Millrace.Base;
+using Millrace.Client;
 using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;

@@ -117,6 +117,24 @@ public sealed class LogFlusherTests
         Assert.Equal([partitions[0]], partitions.Where(partition => partition.Disk.Flushes > 0));
     }
 
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task TheLogsOfACommitShareAFlushIfThatIsCheapAndSucceeds(bool isCheap, bool succeeds)
+    {
+        var shared = new CountedFlush { IsCheap = isCheap, Succeeds = succeeds };
+        using var flusher = new LogFlusher(4, _told.Add) { Shared = shared };
+        var commit = Many(flusher).Take(3).Select(it => (Partition: it, Waiter: new FlushAwaited())).ToList();
+
+        using (new FlushGroup(flusher))
+            commit.ForEach(it => it.Partition.Append(it.Waiter));
+
+        Assert.All(await Task.WhenAll(commit.Select(it => it.Waiter.Outcome)), it => Assert.Equal(ErrorCode.None, it));
+        Assert.Equal(isCheap ? 1 : 0, shared.Count);
+        Assert.Equal(isCheap && succeeds ? 0 : 3, commit.Count(it => it.Partition.Disk.Flushes > 0));
+    }
+
     [Fact]
     public async Task ASharedFlushDoesNotWaitForABusyLog()
     {
@@ -194,6 +212,8 @@ public sealed class LogFlusherTests
         public Action? During { get; set; }
 
         public int Count { get; private set; }
+
+        public bool IsWorthwhileForFew => IsCheap;
 
         public bool IsWorthwhile(int flushes) => IsCheap;
 

@@ -33,6 +33,7 @@ public sealed partial class RuleNeedsTests
         ["--partition-by"] = "t:a",
         ["--apply-sessions"] = "2",
         ["--from-now"] = null,
+        ["--resend-rows"] = null,
         ["--operations"] = "insert",
         ["--changed-columns"] = "t.a",
     };
@@ -47,6 +48,7 @@ public sealed partial class RuleNeedsTests
     [InlineData("--from-now", "*", "http https")]
     [InlineData("--operations", "*", "http https")]
     [InlineData("--changed-columns", "postgresql mysql mariadb sqlserver", "http https")]
+    [InlineData("--resend-rows", "postgresql mysql mariadb sqlserver", "http https")]
     [InlineData("--row-ids", "postgresql mysql mariadb sqlserver", "clickhouse iceberg")]
     [InlineData("--follow-cascades", "mysql mariadb", "clickhouse iceberg")]
     [InlineData("--order-by", "postgresql mysql mariadb sqlserver", "clickhouse")]

@@ -54,6 +54,43 @@ public sealed class TransactionCleaningTests
     }
 
     [Fact]
+    public void AnInternalLogKeepsOnlyTheMarkersThatALateReaderNeeds()
+    {
+        var log = new CleanedLog(CleanedLog.Compacted with { SegmentBytes = 1 << 20, StaysSmall = true });
+        var markers = new List<long>();
+        for (var i = 0; i < 20; i++)
+        {
+            log.Append([("position", $"{i}")], producer: 1, sequence: 0, transactional: true);
+            markers.Add(log.End(1, commit: i != 7));
+        }
+        for (var pass = 0; pass < 2; pass++)
+        {
+            log.Append(("other", "1"));
+            log.Roll();
+            log.Clean();
+        }
+
+        // A reader may have the aborted record, or the last transaction without its end.
+        Assert.Equal([markers[7], markers[^1]], log.Headers().Where(it => it.IsControl).Select(it => it.BaseOffset));
+        Assert.Equal("19", log.Records().Single(record => record.Key == "position").Value);
+        Assert.Equal(0, log.Log.RemovedBelow.Value);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void OnlyAnInternalLogRollsASmallSegmentForItsCleaner(bool staysSmall)
+    {
+        var log = new CleanedLog(CleanedLog.Compacted with { SegmentBytes = 1 << 20, StaysSmall = staysSmall });
+        log.Append(("key", new string('v', 100_000)));
+        Assert.False(LogToClean.NeedsRoll(log.Log, log.Now));
+
+        log.Append(("key", new string('v', 200_000)));
+
+        Assert.Equal(staysSmall, LogToClean.NeedsRoll(log.Log, log.Now));
+    }
+
+    [Fact]
     public void TheEntryOfAnAbortedTransactionStaysWithWhatIsLeftOfIt()
     {
         Write(1, "a", "1");

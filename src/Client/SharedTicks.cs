@@ -1,4 +1,4 @@
-namespace Millrace.Base;
+namespace Millrace.Client;
 
 /// <summary>
 /// Paces the loops that poll. Their waits end at multiples of their intervals, so that they wake the process together.
