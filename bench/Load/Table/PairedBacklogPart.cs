@@ -53,7 +53,7 @@ internal sealed class PairedBacklogPart(Report report, MillraceServer server, Pa
             await side.Database.ApplyAsync(side.Replica, await side.Database.TickAsync());
     }
 
-    /// <summary>A round begins with the side that has ended the previous one, which is the only one that runs.</summary>
+    /// <summary>A round begins with the side that has ended the previous one, because only that one runs.</summary>
     /// <returns>The side that runs afterwards.</returns>
     private Side MeasureBacklogs(Side running, bool isCold)
     {

@@ -8,7 +8,7 @@ using Npgsql;
 
 namespace Millrace.Load.Table;
 
-/// <summary>Measures a stream's first copy, its lone transactions and its idle cost, with the defaults of 0.7.</summary>
+/// <summary>Measures a stream's first copy, lone transactions and idle cost, with the defaults of 0.7.</summary>
 internal sealed class StreamPart(PrivatePostgres source, MillraceServer server, Workload workload)
 {
     private const string Rate = "rows/s", Cold = "a new server", Warm = "a later copy", Peer = "COPY";

@@ -294,7 +294,7 @@ public abstract record PipelineOptions
         Choice.Check();
         if (ResendRows == true && Choice.IsPartial)
             throw new ConnectorException($"--resend-rows has no effect with {Choice}, which sends no row again",
-                "leave one of them out");
+                "remove --resend-rows");
         CheckList("cast rules", Cast);
         _ = new CastRules(Cast);
         PseudonymOptions.Check(this);

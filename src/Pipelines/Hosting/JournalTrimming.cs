@@ -77,7 +77,8 @@ internal sealed class JournalTrimming(IConnectors connectors, ConnectorConfig ca
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
         // A reader that has gone back, as after a restore, must pass its records again.
-        var passed = stored.FindAll(it => it.Position.Journal == slowest.Journal && it.Position.Offset <= slowest.Offset);
+        var passed =
+            stored.FindAll(it => it.Position.Journal == slowest.Journal && it.Position.Offset <= slowest.Offset);
         if (passed.FindLast(it => nowMs - it.AtMs >= KeptMs) is { } due)
         {
             using var journal = new CaptureJournal(capture, connectors.BootstrapServers);

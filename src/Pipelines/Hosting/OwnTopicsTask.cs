@@ -51,7 +51,8 @@ internal sealed class OwnTopicsTask(PipelineHost host, ConnectorConfig config, C
         while (!cancellation.IsCancellationRequested)
         {
             await ReadAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await SharedTicks.NextAsync(VerdictInterval, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await SharedTicks.NextAsync(VerdictInterval, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         async Task ReadAsync()

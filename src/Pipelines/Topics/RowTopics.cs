@@ -93,7 +93,8 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
             var table = described.Table.Names;
             var isWhole = described.Creation is { MayMissChanges: false } && !order.Of(table.FullName).KeepsExtraRows
                 && !_withOmissions.Contains(table.FullName);
-            var copied = routes.Assign(table).OutdatedBy(null) with { Dropped = [], HasNewKeys = false, Announced = [] };
+            var copied =
+                routes.Assign(table).OutdatedBy(null) with { Dropped = [], HasNewKeys = false, Announced = [] };
             routes.Set(table.FullName, copied with { Origins = isWhole ? [] : null, HasAllKeys = isWhole });
         }
         _awaitsCopy = order.Current.Any(table => routes.Find(table)?.IsOutdated == true);

@@ -135,7 +135,8 @@ internal sealed class TopicsTarget : ITarget
         _output.Activity = null;
         if (Events is not null)
         {
-            var routes = new TopicRoutes(_output.Durable?.Stored.Routes ?? []) { NameOf = NameOf, LeavesRows = LeavesRows };
+            var stored = _output.Durable?.Stored.Routes ?? [];
+            var routes = new TopicRoutes(stored) { NameOf = NameOf, LeavesRows = LeavesRows };
             _rows = new RowTopics(_context, _output, _router, routes);
         }
         if (_output.Durable is not var (position, state))

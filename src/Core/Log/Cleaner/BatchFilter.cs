@@ -153,8 +153,8 @@ internal sealed class BatchFilter(CleaningRules rules)
     }
 
     /// <summary>
-    /// Whether no reader needs a marker whose transaction has no data left. A reader that has that data ends it with the
-    /// marker of the producer's next transaction, and later records replace the data whatever that marker says.
+    /// Whether no reader needs a marker whose transaction has no data left. A reader that has that data ends it with
+    /// the marker of the producer's next transaction, and later records replace the data whatever that marker says.
     /// </summary>
     private bool IsRedundantCommit(scoped in RecordBatch batch) =>
         rules.Settings.StaysSmall && RemovesExpired && batch.IsControl && CleanedTransactions.IsCommit(batch)
