@@ -325,17 +325,21 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
     /// <summary>A report that cannot be stored stops nothing: the target has what decides its rows.</summary>
     private async Task KeepStoredAsync(CancellationToken cancellation)
     {
+        var hasFailed = false;
         for (var (stored, storedAtMs) = (Progress.Summary, 0L); ; await SharedTicks.NextAsync(Tick, cancellation))
         {
             var now = Progress.Summary;
             var hasRested = Progress.NowMs - storedAtMs >= HistoryMsPerTable * now.Checks.Count;
             var isNews = (hasRested && !ReferenceEquals(now.History, stored.History)) || now.Phase != stored.Phase
                 || now.Choices != stored.Choices || !ReferenceEquals(now.KeptTopics, stored.KeptTopics);
-            var interval = now.WithoutTimes() == stored.WithoutTimes() ? IdleStoreInterval : StoreInterval;
+            var isIdle = !hasFailed && now.WithoutTimes() == stored.WithoutTimes();
+            var interval = isIdle ? IdleStoreInterval : StoreInterval;
             if (!isNews && Progress.NowMs - storedAtMs < interval.TotalMilliseconds)
                 continue;
             (stored, storedAtMs) = (now, Progress.NowMs);
-            await StoreAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var storing = StoreAsync(cancellation);
+            await storing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            hasFailed = !storing.IsCompletedSuccessfully;
         }
     }
 

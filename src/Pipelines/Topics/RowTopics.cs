@@ -60,8 +60,15 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
         table with { Topic = routes.Find(table.FullName)?.Topic ?? routes.NameOf(table.Topic) };
 
     /// <summary>Returns those of all followed tables that have no topic yet, or an outdated one.</summary>
-    public List<string> FindOutdated(IEnumerable<JournalTable> followed)
+    public List<string> FindOutdated(IReadOnlyList<JournalTable> followed)
     {
+        // A sink or --resend-rows may have come after a migration that was only announced.
+        foreach (var table in followed)
+        {
+            if (routes.Find(table.FullName) is { IsOutdated: false } route
+                && route.Announced.Any(column => column.IsMissedByName) && NeedsRows(route))
+                Outdate(table, CopyReasons.Republished);
+        }
         var outdated = followed.Select(table => table.FullName)
             .Where(table => routes.Find(table) is null or { IsOutdated: true }).ToList();
         _awaitsCopy = outdated.Count > 0;
@@ -208,18 +215,26 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
         var leavesRows = routes.LeavesRows && CheapestStep.IsAnnounced(migration)
             && migration.Changes.HasAny(Alterations.FillColumn | Alterations.RenameColumn);
         if (leavesRows && routes.Find(table.FullName) is { IsOutdated: false } kept)
-            LeaveRows(table, kept, hasValues: added is not null);
+            await LeaveRowsAsync(table, kept, hasValues: added is not null, cancellation);
         await AnnounceAsync(MigrationRecords.Of(migration, added, change, route?.Topic), cancellation);
     }
 
-    /// <summary>A plain sink reads no migrations, so its table would lack the values without the rows.</summary>
-    private void LeaveRows(JournalTable table, TopicRoute route, bool hasValues)
+    private async Task LeaveRowsAsync(
+        JournalTable table, TopicRoute route, bool hasValues, CancellationToken cancellation)
     {
-        if (!hasValues || context.HasPlainSink(route.Topic))
+        if (!hasValues || NeedsRows(route))
+        {
             Outdate(table, CopyReasons.Republished);
-        else
-            context.Noted($"the old rows of {table.FullName} are not sent again: {_migrations} has their new columns");
+            return;
+        }
+
+        // A compacted topic keeps the old rows for ever, and only the migration has their new values.
+        await _creator.KeepAllRecordsAsync(_migrations, cancellation);
+        context.Noted($"the old rows of {table.FullName} are not sent again: {_migrations} has their new columns");
     }
+
+    /// <summary>A plain sink reads no migrations, so its table would lack the values without the rows.</summary>
+    private bool NeedsRows(TopicRoute route) => !routes.LeavesRows || context.HasPlainSink(route.Topic);
 
     /// <summary>The rows to delete are known only from the topic, which lacks the open transaction so far.</summary>
     private async Task TruncateAsync(ChangeEntry change, JournalTable table, CancellationToken cancellation)

@@ -115,9 +115,12 @@ internal sealed class RowTopicsCopy(CopyOrder order, RowTopics topics, TopicsOut
     {
         var table = described.Table.Names;
         var route = topics.Routes.Assign(table);
+
+        // The last copy has searched for clear values, but a rename can bring a column under a rule.
+        var isSearched = route.Origins?.All(column => column.Names.Count == 1) == true;
         return TopicRefill.MayReplace(order, table.FullName) && !order.Of(table.FullName).MayHaveLostRows
             && route is { HasAllKeys: true, HasNewKeys: false } && described.Key.Count > 0
-            && (route.Origins is not null || !(described.HasPseudonyms || Hidden.HasRules(table)));
+            && (isSearched || !(described.HasPseudonyms || Hidden.HasRules(table)));
     }
 
     private async Task SendAllAsync(ViewTable table, CancellationToken cancellation)

@@ -135,7 +135,8 @@ internal sealed class TopicRoutes(ImmutableDictionary<string, TopicRoute> stored
         Remove(after.FullName);
         var dropped = route.Dropped.Union(migration.Dropped.Select(column => column.Name)).ToList();
         var announced = LeavesRows ? ColumnOrigin.Follow(migration, route.Announced) : route.Announced;
-        var reusesName = announced is null || migration.Added.Any(column => dropped.Contains(column.Name));
+        var reusesName = announced is null || migration.Added.Any(column => dropped.Contains(column.Name))
+            || (LeavesRows && renamed.Exists(column => dropped.Contains(column.Present)));
         if (reusesName && !route.IsOutdated)
             route = route.OutdatedBy(CopyReasons.ReusedName);
         Set(after.FullName, route with

@@ -31,7 +31,7 @@ internal sealed record JournalErasure(ErasedPlace Place, string Capture, Journal
         for (var begun = DateTimeOffset.UtcNow; DateTimeOffset.UtcNow - begun < CaptureTimeout;)
         {
             if (await journal.EndAsync(cancellation) is { Position: var end }
-                && end.CurrentAtMs >= begun.ToUnixTimeMilliseconds())
+                && IdleMarks.Renew(end).CurrentAtMs >= begun.ToUnixTimeMilliseconds())
                 return new JournalErasure(place, capture.Name, end);
             await Task.Delay(Poll, cancellation);
         }

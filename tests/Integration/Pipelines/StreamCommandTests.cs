@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Confluent.Kafka;
+using Confluent.Kafka.Admin;
 using Millrace.Base.Owning;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Migrations;
@@ -188,24 +189,39 @@ public sealed class StreamCommandTests(PipelineServers servers) : IClassFixture<
         Assert.Equal("""{"note":"remark"}""", announced["renamed"]!.ToJsonString());
         await _server.Kill();
         await _server.StartAgain();
-        await _source.RunAsync("ALTER TABLE orders RENAME fee TO \"the charge\"");
-        await CommandAsync(0, "wait");
+        await MigrateAsync("ALTER TABLE orders RENAME fee TO \"the charge\"");
         Assert.Equal(4, RecordsOfOrders());
         Assert.Contains("3 rows of the source, 0 differ", await CommandAsync(0, "verify"));
 
         // The old events of a reused name would pass for the new column's.
-        await _source.RunAsync("ALTER TABLE orders ADD note text DEFAULT 'new'");
-        await CommandAsync(0, "wait");
+        await MigrateAsync("ALTER TABLE orders ADD note text DEFAULT 'new'");
         Assert.Equal(7, RecordsOfOrders());
         Assert.Contains("3 rows of the source, 0 differ", await CommandAsync(0, "verify"));
+    }
+
+    [Fact]
+    public async Task AnAnnouncedConstantIsKeptAndItsRowsComeOnRequest()
+    {
+        await _server.RunAsync(0, "stream", _url, "--name", _name, "--compatibility", "0.7");
+        await MigrateAsync("ALTER TABLE orders ADD fee int DEFAULT 7");
+        var config = new AdminClientConfig { BootstrapServers = _server.Bootstrap };
+        using var admin = new AdminClientBuilder(config).Build();
+        var settings = await admin.DescribeConfigsAsync(
+            [new ConfigResource { Type = ResourceType.Topic, Name = $"{_name}.migrations" }]);
+        Assert.Equal("-1", settings[0].Entries["retention.ms"].Value);
+        Assert.Equal(1, RecordsOfOrders());
+
+        await _server.RunAsync(0, "pipeline", "alter", _name, "--resend-rows");
+
+        await Poll.Until(() => RecordsOfOrders() == 2, () => _server.Errors);
+        Assert.Equal(7, (int?)Events(Orders)[1]["after"]!["fee"]);
     }
 
     [Fact]
     public async Task AVerificationFindsARowThatLacksMoreThanAnAnnouncedConstant()
     {
         await _server.RunAsync(0, "stream", _url, "--name", _name, "--compatibility", "0.7");
-        await _source.RunAsync("ALTER TABLE orders ADD fee int DEFAULT 7");
-        await CommandAsync(0, "wait");
+        await MigrateAsync("ALTER TABLE orders ADD fee int DEFAULT 7");
         await _source.RunAsync("UPDATE orders SET fee = 8");
         await CommandAsync(0, "wait");
         var old = TopicReader.Read(_server.Bootstrap, [Orders])[0];
@@ -231,8 +247,7 @@ public sealed class StreamCommandTests(PipelineServers servers) : IClassFixture<
         await CommandAsync(0, "wait");
         var before = RecordsOfOrders();
 
-        await _source.RunAsync("ALTER TABLE orders ADD fee int DEFAULT 7");
-        await CommandAsync(0, "wait");
+        await MigrateAsync("ALTER TABLE orders ADD fee int DEFAULT 7");
 
         Assert.Equal(Enumerable.Repeat(7, 100), Events(Orders).Skip(before).Select(it => (int)it["after"]!["fee"]!));
         Assert.Contains("many more events than it has rows", _server.Errors);
@@ -348,6 +363,15 @@ public sealed class StreamCommandTests(PipelineServers servers) : IClassFixture<
         .. TopicReader.Read(_server.Bootstrap, [topic]).Select(it => it.Value).OfType<string>()
             .Select(value => JsonNode.Parse(value)!),
     ];
+
+    /// <summary>Only a poll of the catalog finds a migration that no change of a row follows.</summary>
+    private async Task MigrateAsync(string statement)
+    {
+        var announced = Events($"{_name}.migrations").Count;
+        await _source.RunAsync(statement);
+        await Poll.Until(() => Events($"{_name}.migrations").Count > announced, () => _server.Errors);
+        await CommandAsync(0, "wait");
+    }
 
     private int RecordsOfOrders() => TopicReader.Read(_server.Bootstrap, [Orders]).Count;
 

@@ -81,6 +81,10 @@ internal sealed class Topics(RequestRouter router, ConnectorConfig config, Actio
         }
     }
 
+    /// <summary>Switches off the retention of an existing topic. A refusal is only logged.</summary>
+    public Task KeepAllRecordsAsync(string topic, CancellationToken cancellation) =>
+        AlterAsync(topic, new() { ["retention.ms"] = "-1", ["retention.bytes"] = "-1" }, cancellation);
+
     /// <summary>Creates the offsets topic if it is missing, regardless of topic.creation.enable.</summary>
     /// <exception cref="ClusterException">The topic exists, and its retention would delete the position.</exception>
     public Task EnsureCompactedAsync(string topic, CancellationToken cancellation) =>
