@@ -74,6 +74,12 @@ public sealed partial record Compatibility
     /// <summary>Whether a view that is not materialized has the time zone that its reader has set.</summary>
     public bool PlainViewsUseSessionZone => IsAtLeast(Release.V07);
 
+    /// <summary>Whether SQL's clients see a source's enums, domains, citext, ranges and addresses as such.</summary>
+    public bool ShowsSourceTypes => IsAtLeast(Release.V07);
+
+    /// <summary>Whether a pipeline's C# classes have enums, times and all decimals in place of strings.</summary>
+    public bool GeneratesRichClasses => IsAtLeast(Release.V07);
+
     /// <summary>Whether SHOW CREATE names an object's defaults even if they are the server's.</summary>
     public bool ShowCreateNamesDefaults => IsAtLeast(Release.V07);
 }

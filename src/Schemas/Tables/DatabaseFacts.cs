@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Millrace.Schemas.Tables;
 
 /// <summary>What gives a query its meaning in a source's database, beside the tables. Immutable.</summary>
@@ -74,4 +76,8 @@ public sealed record ColumnFacts(int Id, string Name, string Type)
 
     /// <summary>The enum of the column or of its elements, with the labels that it has for these rows.</summary>
     public NamedType? Enum { get; init; }
+
+    /// <summary>The name of the domain of the column or of its elements, unless that is one over an array.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public NamedType? Domain { get; init; }
 }

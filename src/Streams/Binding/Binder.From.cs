@@ -74,6 +74,8 @@ public sealed partial class Binder
             _with = null;
             scope = AsSeenIn(generation, relation,
                 Within(null, () => WithMeaningOf(relation, it => BindRelation(it, name.Text))));
+            if (_context.StoredName is null && generation == int.MaxValue && Meaning.Current.ShowsTypes)
+                scope = scope.From([.. relation.Columns.Select((_, i) => new ColumnOrigin(relation.Name, i + 1))]);
         }
         _with = with;
         _emit = emit;
@@ -114,9 +116,10 @@ public sealed partial class Binder
     private Scope BindSubselect(Query query, string? table)
     {
         var plan = BindOrdered(query, _keepsOrder);
+        var origins = plan.Columns.Select(column => column.Origin).ToList();
         if (plan.OrderBy.Count == 0 || !_context.OrdersJoins)
-            return Scope.Of(Limit(plan), table);
-        var scope = Scope.Of(FirstRows(plan), table);
+            return Scope.Of(Limit(plan), table).From(origins);
+        var scope = Scope.Of(FirstRows(plan), table).From(origins);
         var columns = scope.Columns.Select(
             (column, i) => i < plan.Columns.Count ? column : column with { Name = "", IsHidden = true });
         return scope with { Columns = [.. columns], OrderBy = plan.OrderBy };

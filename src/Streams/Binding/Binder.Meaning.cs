@@ -99,7 +99,7 @@ public sealed partial class Binder
         if (to.Kind == TypeKind.Json)
             value = Functions.IgnoringJsonForm(value);
         if (value.Type == to)
-            value = value.As(to.Leaf.Variant);
+            value = value.As(to);
         if (value.Type.Leaf.Collation is not { Provider: CollationProvider.OtherType } other)
             return value;
         if (!to.IsCollatable || other.Locale == "inet" || (other.Locale == "tstzrange" && Meaning.Current.HasZone()))
@@ -185,7 +185,8 @@ public sealed partial class Binder
     /// <summary>The key by which an aggregate sorts its own values; null if their bytes serve.</summary>
     private static Expr? OwnOrderOf(Term call, Expr value) => call switch
     {
-        { Text: "min" or "max" } when value.Type.Labels is not null => value.AsOrdered(),
+        { Text: "min" or "max" } when value.Type is { Labels: not null } or { Kind: TypeKind.Text, IsAddress: true } =>
+            value.AsOrdered(),
         { Text: "array_agg", IsDistinct: true, OrderBy: [] } when !Meaning.Current.IsReleased
             && (value.Type.Labels is not null || Functions.AsSortable(value) != value) => value.AsOrdered(),
         { Text: "min" or "max" } or { Text: "array_agg" or "string_agg", IsDistinct: true, OrderBy: [] } =>

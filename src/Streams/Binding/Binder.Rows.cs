@@ -83,7 +83,7 @@ public sealed partial class Binder
             return type with { Element = Resolve(element) };
         try
         {
-            return _context.Resolve(type);
+            return Meaning.Current.Declared(_context.Resolve(type));
         }
         catch (SqlException) when (type.Relation is not null)
         {

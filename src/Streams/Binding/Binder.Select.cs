@@ -64,7 +64,8 @@ public sealed partial class Binder
         keys.AddRange(node.References().Take(computation.Exprs.Count).Skip(width).Select(Ascending));
         if (distinctOn.Count > 0)
             node = new TopNode(node, [.. distinctOn.Select(i => node.Reference(i).AsKey())], keys, 1, _emit.OnClose);
-        return new QueryPlan(node, [.. node.Columns.Take(items.Count)]) { OrderBy = keys };
+        var columns = node.Columns.Zip(items, (column, item) => column with { Origin = scope.OriginOf(item.Expr) });
+        return new QueryPlan(node, [.. columns]) { OrderBy = keys };
     }
 
     /// <summary>As in PostgreSQL, a query that only filters and computes its rows keeps their order.</summary>

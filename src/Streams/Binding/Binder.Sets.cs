@@ -29,6 +29,16 @@ public sealed partial class Binder
             var arrays = Array.ConvertAll(args, arg => Functions.Set(name, arg));
             return Pending(Functions.Zipped(arrays), [.. args.Select(_ => name)]);
         }
+        if (name == FromFunction.SideBySide)
+        {
+            if (args.Any(arg => arg.Detail is PendingSet and ({ Columns.Count: > 1 } or { Rows: not null })))
+                throw SqlException.Unsupported("a function of several columns beside others in ROWS FROM", call.At,
+                    "Call each WITH ORDINALITY, and use a FULL JOIN on those numbers.");
+            var arrays =
+                Array.ConvertAll(args, arg => arg.Kind == ExprKind.Set ? arg.Args[0] : Functions.Call("array", arg));
+            var names = args.Zip(call.Args, (arg, term) => (arg.Detail as PendingSet)?.Columns[0] ?? term.Text);
+            return Pending(Functions.Zipped(arrays), [.. names]);
+        }
         if (!Functions.ReturnsSet(name))
             return null;
         var set = Functions.Set(name, args);

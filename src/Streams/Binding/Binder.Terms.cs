@@ -151,8 +151,8 @@ public sealed partial class Binder
         if (value.Type.Kind == TypeKind.Struct && term.Type?.Name == "record")
             return value;
         var type = Resolve(term.Type!);
-        if (term.Text == "cast" && Functions.RangeCast(value, type) is { } range)
-            return range;
+        if (term.Text == "cast" && (Functions.RangeCast(value, type) ?? Functions.AddressCast(value, type)) is { } read)
+            return read;
         value = OperandOfCast(value, type);
 
         // Over topics, ROW(...) is a struct, whose text is JSON.

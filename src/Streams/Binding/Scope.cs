@@ -28,6 +28,9 @@ internal sealed record ScopeColumn(string? Table, string Name, SqlType Type)
     /// <summary>Its name now, if the query is older than a change of its table's columns.</summary>
     public string? PresentName { get; init; }
 
+    /// <inheritdoc cref="Column.Origin"/>
+    public ColumnOrigin? Origin { get; init; }
+
     /// <summary>What the name of a function's parameter stands for.</summary>
     public Expr? Value { get; init; }
 
@@ -48,6 +51,13 @@ internal sealed record Scope(PlanNode Node, IReadOnlyList<ScopeColumn> Columns)
 
     public static Scope Of(PlanNode node, string? table = null) =>
         new(node, [.. node.Columns.Select(column => new ScopeColumn(table, column.Name, column.Type))]);
+
+    /// <summary>The same scope, whose first columns have these origins.</summary>
+    public Scope From(IReadOnlyList<ColumnOrigin?> origins) => origins.All(origin => origin is null) ? this
+        : this with { Columns = [.. Columns.Select((it, i) => it with { Origin = origins.ElementAtOrDefault(i) })] };
+
+    public ColumnOrigin? OriginOf(Expr value) =>
+        value.Kind == ExprKind.Column ? Columns.ElementAtOrDefault(value.Index)?.Origin : null;
 
     /// <summary>Whether some group keys include the primary key of a column's table.</summary>
     public bool IsDetermined(Expr column, List<Expr> groups) =>

@@ -105,7 +105,7 @@ internal sealed class Lookups(Catalog catalog, int depth, int generation)
             return relation;
         var capture = entry.Input is { } source ? Entry(source)?.Capture : null;
         if (capture?.Facts is { } database)
-            relation = SourceMeanings.OfTable(relation, database, entry);
+            relation = SourceMeanings.OfTable(relation, database, entry, Entry(entry.Input!)!.OwnDefaults());
         return relation with
         {
             Connector = ConnectorOf(relation, catalog.SourceOf, capture),
@@ -171,6 +171,6 @@ internal sealed class Lookups(Catalog catalog, int depth, int generation)
             };
 
         SqlType? TypeIn(string source) =>
-            Entry(source)?.Capture is { } capture ? SourceTypes.Find(capture, name, generation) : null;
+            Entry(source) is { Capture: not null } entry ? SourceTypes.Find(entry, name, generation) : null;
     }
 }

@@ -1,3 +1,4 @@
+using Millrace.Base.Config;
 using Millrace.Schemas.Tables;
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
@@ -9,9 +10,13 @@ namespace Millrace.Streams.Catalogs;
 /// <summary>Gives the columns of a source's tables and views the meaning that they have in its database.</summary>
 internal static class SourceMeanings
 {
-    public static Relation OfTable(Relation table, DatabaseFacts database, CatalogEntry entry)
+    public static Relation OfTable(Relation table, DatabaseFacts database, CatalogEntry entry, Compatibility defaults)
     {
-        var source = new SourceDatabase(table.Source, database) { IsNative = entry.Rules >= CatalogEntry.NativeRules };
+        var source = new SourceDatabase(table.Source, database)
+        {
+            IsNative = entry.Rules >= CatalogEntry.NativeRules,
+            ShowsTypes = defaults.ShowsSourceTypes,
+        };
         var facts = (entry.Table?.Columns ?? []).ToLookup(column => column.Name);
         var marked = table.Columns.Select(column => column with
         {
@@ -20,8 +25,11 @@ internal static class SourceMeanings
                 Variant = VariantOf(it, facts[column.Name].FirstOrDefault()?.Type.Split('(', '[')[0], database),
             }),
         });
-        return WithTexts(table with { Columns = [.. marked] }, source, (name, text) =>
+        table = WithTexts(table with { Columns = [.. marked] }, source, (name, text) =>
             facts[name].FirstOrDefault() is { } column ? TypeOf(text, column, source.IsNative) : text);
+        var declared = table.Columns.Select(column =>
+            facts[column.Name].FirstOrDefault() is { } it ? column with { Type = Declared(column.Type, it) } : column);
+        return source.ShowsTypes && database.Product == "postgresql" ? table with { Columns = [.. declared] } : table;
     }
 
     /// <summary>A view that is not materialized has the meaning of its reader, unless it has a source's.</summary>
@@ -45,6 +53,15 @@ internal static class SourceMeanings
                 it => it.IsCollatable && typeOf(column.Name, it) is var text ? text.With(text.Collation ?? usual) : it),
         });
         return relation with { Database = database, Columns = [.. columns] };
+    }
+
+    /// <summary>A column that arrives in another form than it is declared with, as a struct does, gets no name.
+    /// </summary>
+    private static SqlType Declared(SqlType type, ColumnFacts column)
+    {
+        var hasDeclaredForm = type.Leaf.Kind < TypeKind.Array && column.Type.EndsWith(']') == (type != type.Leaf);
+        return !hasDeclaredForm ? type : type.Map(leaf => (column.Domain ?? column.Enum) is { } named
+            ? leaf with { Declared = new(named.Schema, named.Name) } : leaf.AsDeclared());
     }
 
     private static TypeVariant VariantOf(SqlType type, string? declared, DatabaseFacts database) => declared switch

@@ -20,8 +20,9 @@ internal static class SourceTypes
 {
     /// <summary>Returns null if there is no such type.</summary>
     /// <exception cref="SqlException">It is a domain over a type that SQL here lacks.</exception>
-    public static SqlType? Find(SourceCapture capture, string name, int generation, int depth = 0)
+    public static SqlType? Find(CatalogEntry source, string name, int generation, int depth = 0)
     {
+        var capture = source.Capture!;
         var known = Of(capture.Facts?.Types ?? [], 0).Concat(capture.Types ?? [])
             .Where(it => it.Generation <= generation).ToList();
         var found = (capture.Facts?.SearchPath ?? []).Select(schema => SchemaNames.Key(schema, name)).Prepend(name)
@@ -30,16 +31,25 @@ internal static class SourceTypes
         if (capture.Facts?.Types.Any(it => it.IsChecked && SchemaNames.Key(it.Schema, it.Name) == found?.Key) == true)
             Meaning.Current.Note(SqlFinding.DomainUnchecked,
                 $"the constraints of its domain {name} are not checked here. Use the base type to accept that");
-        return found is null || depth > Limits.Depth ? null : Resolve(Parser.ParseType(found.Type));
+        if (found is null || depth > Limits.Depth)
+            return null;
+        var type = Resolve(source, Parser.ParseType(found.Type), generation, depth);
+        return type.Kind < TypeKind.Array && source.OwnDefaults().ShowsSourceTypes
+            ? type with { Declared = new(found.Schema, found.Name) } : type;
+    }
 
-        SqlType Resolve(SqlType type) => type switch
+    /// <summary>The present type that the database writes so; null if SQL here lacks it.</summary>
+    public static SqlType? TryResolve(CatalogEntry source, string written)
+    {
+        try
         {
-            { Kind: TypeKind.Unknown, Name: { } other } => Find(capture, other, generation, depth + 1)
-                ?? Catalog.Empty.Context.Resolve(type),
-            { Element: { } element } => type with { Element = Resolve(element) },
-            { Kind: TypeKind.Struct } => SqlType.RowOf(type.Fields.Select(it => it with { Type = Resolve(it.Type) })),
-            _ => type,
-        };
+            return new Meaning(null).Apply(
+                () => Resolve(source, Parser.ParseType(written), int.MaxValue, depth: 0).AsDeclared());
+        }
+        catch (SqlException)
+        {
+            return null;
+        }
     }
 
     /// <summary>The versions to add for a database's present types. A renamed type's old name leads to the new one.
@@ -63,6 +73,16 @@ internal static class SourceTypes
         int Recency(SourceType type) =>
             (known.LastOrDefault(it => it.Name == type.Name && it.Type == type.Type) ?? type).Generation;
     }
+
+    private static SqlType Resolve(CatalogEntry source, SqlType type, int generation, int depth) => type switch
+    {
+        { Kind: TypeKind.Unknown, Name: { } other } =>
+            Find(source, other, generation, depth + 1) ?? Catalog.Empty.Context.Resolve(type),
+        { Element: { } element } => type with { Element = Resolve(source, element, generation, depth) },
+        { Kind: TypeKind.Struct } =>
+            SqlType.RowOf(type.Fields.Select(it => it with { Type = Resolve(source, it.Type, generation, depth) })),
+        _ => type,
+    };
 
     private static IEnumerable<SourceType> Of(IEnumerable<NamedType> types, int generation) =>
         types.Where(it => it is { Labels: [_, ..] } or { BaseType: not null } or { RowType: not null })

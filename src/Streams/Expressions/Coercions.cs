@@ -24,6 +24,8 @@ public static class Coercions
         if (value.Type.Kind == TypeKind.Text && (to.IsTimestamp || to.Kind == TypeKind.Date)
             && Meaning.Current.IsReleased && convert is var parse)
             convert = text => Datum.Of(Times.Checked(parse(text).Long));
+        if (value.Type.Kind == TypeKind.Unknown && to.IsAddress && convert is var read)
+            convert = text => Functions.AddressText(read(text), to);
         return value.Kind == ExprKind.Literal && value.Type.Kind == TypeKind.Unknown
             ? Expr.Literal(value.Value.IsNull ? default : convert(value.Value), to)
             : Expr.Call("cast", to, [value], Functions.Strict(convert));
@@ -57,7 +59,7 @@ public static class Coercions
         _ => Collations.Equatable(value.Typed())[0],
     };
 
-    /// <summary>Replaces an enum, jsonb, a range or text with a collation by a key that sorts as it does.</summary>
+    /// <summary>Replaces an enum, jsonb, a range, an address or collated text by a key that sorts alike.</summary>
     public static Expr AsOrdered(this Expr value) => AsOrdered([value])[0];
 
     /// <summary>The same for values that are compared with each other, and so need one collation.</summary>
@@ -113,6 +115,10 @@ public static class Coercions
             // A type of the catalog, such as "char", cannot hold every value of its kind.
             if (a is { Kind: TypeKind.Text, Name: not null, Labels: null } && b.Kind == TypeKind.Text)
                 return Wider(SqlType.Text, b);
+
+            // A source's tables get an enum's new labels one by one.
+            if (a.Declared is not null && a.Declared == b.Declared && (Enums.Includes(a, b) || Enums.Includes(b, a)))
+                return Enums.Includes(a, b) ? a : b;
             if (a.Kind == b.Kind && (a.Labels ?? b.Labels) is not null)
                 return SqlType.Text;
             if (Casts.IsImplicit(b, a))

@@ -137,7 +137,7 @@ public sealed class Expr
     public Expr Rewrite(Func<Expr, Expr?> replacement)
     {
         if (replacement(this) is { } other)
-            return other.Type == Type ? other.As(Type.Leaf.Variant) : other;
+            return other.Type == Type ? other.As(Type) : other;
         return Args.Length == 0 ? this : With(Type, Array.ConvertAll(Args, arg => arg.Rewrite(replacement)));
     }
 
@@ -169,6 +169,10 @@ public sealed class Expr
     /// <summary>The same expression as another variant of its type. A column stays one, for keys and indexes.</summary>
     internal Expr As(TypeVariant variant) =>
         Type.Leaf.Variant == variant ? this : With(Type.Map(it => it with { Variant = variant }), Args);
+
+    /// <summary>The same expression with the variant and the declared name of an equal type.</summary>
+    internal Expr As(SqlType equal) => Type.Leaf.Declared == equal.Leaf.Declared ? As(equal.Leaf.Variant)
+        : With(Type.Map(it => it with { Declared = equal.Leaf.Declared }), Args).As(equal.Leaf.Variant);
 
     internal Expr WithDetail(ExprDetail detail) =>
         new(Kind, Type, Name, Args) { Index = Index, Value = Value, At = At, Detail = detail, Compiler = Compiler };

@@ -200,8 +200,9 @@ public static partial class Functions
         var type = Coercions.CommonType([value.Type, array.Type.Element ?? SqlType.Unknown], "ANY").Plain;
         if (type.IsPadded)
             return Any(value.Cast(SqlType.Text), array.Cast(SqlType.ArrayOf(type)).Cast(SqlType.ArrayOf(SqlType.Text)));
-        Collations.NoteOtherType(type);
         Expr[] operands = [value.Widen(type), array.Cast(SqlType.ArrayOf(type))];
+        if (!Collations.AreAddresses(operands))
+            Collations.NoteOtherType(type);
         var keys = Array.ConvertAll(operands, it => Collations.Equatable(Collations.ComparedAs(it, type))[0]);
         return Expr.Call("any", SqlType.Boolean, keys,
             all => row => all[1](row) is { IsNull: false } items ? Contains(items.Items, all[0](row)) : default);

@@ -1,17 +1,51 @@
-using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Expressions;
 
-/// <summary>The types inet and cidr, whose values arrive as text.</summary>
+/// <summary>
+/// The network types, whose values arrive as text. Where <see cref="SqlType.IsAddress"/> holds, every value has the
+/// text that PostgreSQL writes for it, so that equal values have equal bytes.
+/// </summary>
 public static partial class Functions
 {
+    /// <summary>Gives an address, or each one in an array, the text that PostgreSQL writes.</summary>
+    internal static Datum AddressText(Datum value, SqlType type) => type switch
+    {
+        _ when value.IsNull => value,
+        { Element: { } element } => Datum.Of(Array.ConvertAll(value.Items, item => AddressText(item, element))),
+        { OtherName: (Network.Inet or Network.Cidr) and var name } => Network.Parse(value.Bytes).Format(name),
+        _ => MacAddresses.Format(MacAddresses.Parse(value.Text, type.OtherName!)),
+    };
+
+    /// <summary>Reads a text or another address as an address; null for any other cast.</summary>
+    internal static Expr? AddressCast(Expr value, SqlType to)
+    {
+        if (to is not { IsAddress: true, Kind: TypeKind.Text })
+            return null;
+        value = value.Type.Kind == TypeKind.Unknown ? value.Cast(to) : value;
+        var dropsHost = value.Type.OtherName == Network.Inet;
+        return value.Type.Kind != TypeKind.Text ? null : Collations.Labeled(
+            Expr.Call($"to_{to.OtherName}", to, [value], Strict(Convert)), to.Collation);
+
+        Datum Convert(Datum text)
+        {
+            if (to.OtherName != Network.Cidr)
+                return AddressText(text, to);
+            var network = Network.Parse(text.Bytes);
+            return dropsHost || network == network.Masked ? network.Masked.Format(Network.Cidr)
+                : throw new SqlException(SqlState.InvalidText, "a cidr value must have no bits set right of its mask");
+        }
+    }
+
+    private static Expr AddressSortKey(Expr value) => Expr.Call("address_order", SqlType.Bytea, [value],
+        Strict(IsNetwork(value) ? it => Datum.Of(Network.Parse(it.Bytes).SortKey.AsSpan()) : it => it));
+
+    private static bool IsNetwork(Expr value) => value.Type.OtherName is Network.Inet or Network.Cidr;
+
     /// <summary>Returns null for any other call.</summary>
     private static Expr? NetworkCall(string name, Expr[] args)
     {
-        if (!Array.Exists(args, arg => arg.Type.OtherName is "inet" or "cidr")
+        if (!Array.Exists(args, IsNetwork)
             || !Array.TrueForAll(args, arg => arg.Type.Kind is TypeKind.Text or TypeKind.Unknown))
             return null;
         return (name, args) switch
@@ -23,39 +57,21 @@ public static partial class Functions
             (">>", [_, _]) => Flag((a, b) => a.MaskLength < b.MaskLength && a.Overlaps(b)),
             (">>=", [_, _]) => Flag((a, b) => a.MaskLength <= b.MaskLength && a.Overlaps(b)),
             ("&&", [_, _]) => Flag((a, b) => a.Overlaps(b)),
+            ("=" or "<>" or "<" or "<=" or ">" or ">=", [var a, var b]) when a.Type.OtherName != b.Type.OtherName
+                && Array.TrueForAll(args, arg => arg.Type.IsAddress && IsNetwork(arg)) =>
+                Comparison(name, Array.ConvertAll(args, AddressSortKey)),
             _ => null,
         };
 
         Expr Number(Func<Network, int> read) =>
             Expr.Call(name, SqlType.Integer, args, Strict(it => Datum.Of(read(Network.Parse(it.Bytes)))));
 
-        Expr Flag(Func<Network, Network, bool> test) => Expr.Call($"inet {name}", SqlType.Boolean, AsText(args),
-            all => Strict(all, a => Datum.Of(test(Network.Parse(a[0].Bytes), Network.Parse(a[1].Bytes)))));
-    }
-
-    /// <param name="Bits">The address, from the highest bit on.</param>
-    private readonly record struct Network(UInt128 Bits, int MaskLength, bool IsVersion4)
-    {
-        /// <summary>Short forms such as 10.1 are refused, because .NET reads them differently.</summary>
-        public static Network Parse(ReadOnlySpan<byte> text)
+        Expr Flag(Func<Network, Network, bool> test)
         {
-            var host = text.IndexOf((byte)'/') is >= 0 and var slash ? text[..slash] : text;
-            if (!IPAddress.TryParse(host, out var address))
-                throw Malformed();
-            var isVersion4 = address.AddressFamily == AddressFamily.InterNetwork;
-            var width = isVersion4 ? 32 : 128;
-            var mask = width;
-            var hasValidMask = host.Length == text.Length
-                || (int.TryParse(text[(host.Length + 1)..], NumberStyles.None, null, out mask) && mask <= width);
-            if (!hasValidMask || (isVersion4 && !System.Text.Ascii.Equals(host, address.ToString())))
-                throw Malformed();
-            var bits = address.GetAddressBytes().Aggregate(UInt128.Zero, (all, next) => (all << 8) | next);
-            return new(bits << (128 - width), mask, isVersion4);
-
-            static SqlException Malformed() => new(SqlState.InvalidText, "the text is no complete IP address");
+            var type = Array.Exists(args, arg => arg.Type.IsAddress)
+                ? SqlType.Other(Network.Inet).AsDeclared() : SqlType.Text;
+            return Expr.Call($"inet {name}", SqlType.Boolean, Array.ConvertAll(args, arg => arg.Widen(type)),
+                all => Strict(all, a => Datum.Of(test(Network.Parse(a[0].Bytes), Network.Parse(a[1].Bytes)))));
         }
-
-        public bool Overlaps(Network other) => IsVersion4 == other.IsVersion4
-            && (int)UInt128.LeadingZeroCount(Bits ^ other.Bits) >= Math.Min(MaskLength, other.MaskLength);
     }
 }

@@ -8,7 +8,11 @@ public static partial class Functions
     /// <summary>Reads a text as a range, in the zone of the query; null for any other cast.</summary>
     internal static Expr? RangeCast(Expr value, SqlType to)
     {
-        if (SubtypeOf(to) is not { } subtype || value.Typed() is not { Type.Kind: TypeKind.Text } text)
+        if (SubtypeOf(to) is not { } subtype)
+            return null;
+        if (to.Declared is not null)
+            (value.Detail as UntypedParameter)?.Infer(to);
+        if (value.Typed() is not { Type.Kind: TypeKind.Text } text)
             return null;
         var written = InZone(subtype);
         return RangeResult($"to_{to.OtherName}", to, [text],
@@ -44,7 +48,8 @@ public static partial class Functions
         };
     }
 
-    private static Expr NewRange(string name, SqlType subtype, Expr[] args) => RangeResult(name, SqlType.Other(name),
+    private static Expr NewRange(string name, SqlType subtype, Expr[] args) => RangeResult(
+        name, Meaning.Current.Declared(SqlType.Other(name)),
         [.. args[..2].Select(it => it.Expect(subtype, "a bound")),
             args is [_, _, var brackets] ? TextArgument(brackets, name) : TextOf("[)")],
         all => Lax(all, a => SqlRange.Of(a[0], a[1], a[2].IsNull ? [] : a[2].Bytes, subtype).Format(subtype)));

@@ -8,9 +8,13 @@ public static partial class Functions
     /// <summary>In their order.</summary>
     private static readonly string[] JsonTypes = ["null", "string", "number", "boolean", "array", "object"];
 
-    /// <summary>Replaces jsonb or a range by bytes that sort as it does in PostgreSQL.</summary>
-    internal static Expr AsSortable(Expr value) => value.Type.Kind == TypeKind.Json ? JsonSortKey(value)
-        : SubtypeOf(value.Type) is { } subtype ? RangeSortKey(value, subtype) : value;
+    /// <summary>Replaces jsonb, a range or an address by bytes that sort as it does in PostgreSQL.</summary>
+    internal static Expr AsSortable(Expr value) => value.Type switch
+    {
+        { Kind: TypeKind.Json } => JsonSortKey(value),
+        { Kind: TypeKind.Text, IsAddress: true } => AddressSortKey(value),
+        _ => SubtypeOf(value.Type) is { } subtype ? RangeSortKey(value, subtype) : value,
+    };
 
     private static Expr NumberKey(SqlType type) => Expr.Column(0, type, "").AsKey();
 

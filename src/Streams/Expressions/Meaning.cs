@@ -8,6 +8,9 @@ internal sealed record SourceDatabase(string? Source, DatabaseFacts Facts)
 {
     /// <summary>Whether the source has the option native_semantics.</summary>
     public bool IsNative { get; init; }
+
+    /// <summary>Whether its columns have their <see cref="SqlType.Declared"/> names.</summary>
+    public bool ShowsTypes { get; init; }
 }
 
 /// <summary>
@@ -37,6 +40,12 @@ internal sealed class Meaning(SqlTimeZone? sessionZone)
 
     /// <summary>Whether it is that of an earlier release's query, to which no text is an infinite time.</summary>
     public bool IsReleased { get; init; }
+
+    /// <inheritdoc cref="Planning.BindContext.ShowsTypes"/>
+    public bool ServerShowsTypes { get; init; }
+
+    /// <summary>Whether clients see the declared types of the result, and where its columns come from.</summary>
+    public bool ShowsTypes => !IgnoresSource && (Database?.ShowsTypes ?? ServerShowsTypes);
 
     /// <summary>Whether a part of the query was bound before its source was known.</summary>
     public bool IsStale { get; private set; }
@@ -79,6 +88,9 @@ internal sealed class Meaning(SqlTimeZone? sessionZone)
         _hasAnswered = true;
         return IgnoresSource ? null : Database?.Facts;
     }
+
+    /// <summary>Gives a type that the query names or constructs the name by which clients know it.</summary>
+    public SqlType Declared(SqlType type) => ShowsTypes ? type.AsDeclared() : type;
 
     /// <summary>Returns the collation of text that has none of its own.</summary>
     public Collation? DefaultCollation() => Collation.DefaultOf(Source());
@@ -127,9 +139,13 @@ internal sealed class Meaning(SqlTimeZone? sessionZone)
 
     public override string ToString() => string.Join(" and ", Uses);
 
-    private Meaning Renewed(SqlTimeZone? zone, SqlTimeZone? chosen) =>
-        new Meaning(zone) { IgnoresSource = IgnoresSource, IsReleased = IsReleased, ChosenZone = chosen }
-            .Read(Database);
+    private Meaning Renewed(SqlTimeZone? zone, SqlTimeZone? chosen) => new Meaning(zone)
+    {
+        IgnoresSource = IgnoresSource,
+        IsReleased = IsReleased,
+        ChosenZone = chosen,
+        ServerShowsTypes = ServerShowsTypes,
+    }.Read(Database);
 
     private SqlTimeZone ZoneOfSource()
     {

@@ -46,6 +46,10 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
     /// </summary>
     internal SqlTimeZone? TimeZone { get; init; }
 
+    /// <summary>The server's default for a statement that reads no source; see <see cref="Meaning.ShowsTypes"/>.
+    /// </summary>
+    internal bool ShowsTypes { get; init; }
+
     /// <summary>Columns that were added after this generation of the catalog cannot be named.</summary>
     public int Generation { get; init; } = int.MaxValue;
 
@@ -82,6 +86,7 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
         ChosenZone = StoredName is null ? TimeZone : null,
         IgnoresSource = HasReleasedMeaning,
         IsReleased = HasReleasedMeaning,
+        ServerShowsTypes = ShowsTypes && StoredName is null,
     };
 
     /// <summary>Looks up the names in a type.</summary>
@@ -92,8 +97,8 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
         {
             "oid" => SqlType.BigInt,
             _ when name.Split('.')[^1] == SqlType.Citext.Name => SqlType.Citext,
-            _ when name.Split('.')[^1] is ("ltree" or "lquery" or "inet" or "cidr" or "macaddr") and var other =>
-                SqlType.Other(other),
+            _ when name.Split('.')[^1] is var other
+                && other is "ltree" or "lquery" or "inet" or "cidr" or "macaddr" or "macaddr8" => SqlType.Other(other),
             _ when SqlRange.Subtypes.ContainsKey(name) => SqlType.Other(name),
             "name" or "jsonpath" or "cstring" or "regdictionary" or "regconfig" => SqlType.Text,
             "char" => SqlType.Text with { IsPadded = true, Precision = 1 },

@@ -20,7 +20,13 @@ public sealed record Column(string Name, SqlType Type)
 
     /// <summary>The watermark that a plan node's column follows.</summary>
     public TimeBound? Time { get; init; }
+
+    /// <summary>Set for a column of a statement's result that only repeats one of a relation.</summary>
+    internal ColumnOrigin? Origin { get; init; }
 }
+
+/// <param name="Position">Among the relation's columns, from 1.</param>
+internal sealed record ColumnOrigin(string Relation, int Position);
 
 /// <summary>
 /// A lower bound on the future values of a column: the lowest watermark of some relations, minus a lag. Rows below it

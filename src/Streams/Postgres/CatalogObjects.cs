@@ -62,9 +62,10 @@ internal sealed class CatalogObjects
     private readonly Dictionary<long, PgClass> _byOid;
     private readonly Dictionary<(string Schema, string Name), PgClass> _byName = [];
 
-    public CatalogObjects(VisibleObjects visible)
+    public CatalogObjects(VisibleObjects visible, PgTypes types)
     {
         Visible = visible;
+        Types = types;
         User = RoleOf(visible.User);
         foreach (var schema in visible.Schemas)
             _schemas[schema.Schema!] = (new NamedOid(NewOid(schema.Id), schema.Schema!), RoleOf(schema.Owner));
@@ -76,11 +77,19 @@ internal sealed class CatalogObjects
         _byOid = Classes.ToDictionary(it => it.Oid);
         foreach (var each in Classes.OrderBy(it => it.Table is not null))
             _byName.TryAdd((each.Schema.Name, each.Name), each);
+        VisibleTypes = TypesOf(visible);
+        foreach (var schema in VisibleTypes.Select(type => type.Schema).Where(it => !_schemas.ContainsKey(it)))
+            _schemas[schema] = (new NamedOid(NewOid($"schema {schema}"), schema), Server);
     }
 
     public VisibleObjects Visible { get; }
 
     public NamedOid User { get; }
+
+    public PgTypes Types { get; }
+
+    /// <summary>The built-in types, those of the objects that the user sees, and those of their columns.</summary>
+    public IReadOnlyList<PgType> VisibleTypes { get; }
 
     public IReadOnlyList<PgClass> Classes { get; }
 
@@ -95,15 +104,53 @@ internal sealed class CatalogObjects
     /// <summary>The user, and the owners of what the user sees.</summary>
     public IEnumerable<NamedOid> Roles => _roles.Values;
 
+    /// <summary>The OID of an object, unless an earlier one has the same hash.</summary>
+    public static long OidOf(string id) => FirstUserOid
+        + (BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(id))) >> 2);
+
+    public NamedOid SchemaOf(PgType type) => _schemas[type.Schema].Schema;
+
+    public PgType? TypeOf(long oid) => VisibleTypes.FirstOrDefault(type => type.Oid == oid);
+
+    /// <param name="schema">Null to follow the search path.</param>
+    public PgType? TypeOf(string? schema, string name) => SchemasOf(schema)
+        .SelectMany(each => VisibleTypes.Where(type => type.Schema == each && type.Name == name)).FirstOrDefault();
+
+    /// <summary>The name that format_type returns.</summary>
+    /// <param name="modifier">Null if it is not known, and negative if there is none.</param>
+    public string Format(PgType type, int? modifier) => type switch
+    {
+        { Schema: SchemaNames.Catalog } => type.Format(modifier),
+        { Element: { } element } => $"{Format(element, modifier)}[]",
+        _ when IsOnPath(type) => Identifiers.Quote(type.Name),
+        _ => $"{Identifiers.Quote(type.Schema)}.{Identifiers.Quote(type.Name)}",
+    };
+
+    public bool IsOnPath(PgType type) => TypeOf(null, type.Name)?.Oid == type.Oid;
+
     public PgClass? ClassOf(long oid) => _byOid.GetValueOrDefault(oid);
 
     /// <param name="schema">Null to follow the search path.</param>
-    public PgClass? ClassOf(string? schema, string name) =>
-        (schema is null ? Visible.SearchPath.Prepend(SchemaNames.Catalog) : [schema])
+    public PgClass? ClassOf(string? schema, string name) => SchemasOf(schema)
         .Select(it => _byName.GetValueOrDefault((it, name))).FirstOrDefault(it => it is not null);
 
     /// <summary>Whether a name without a schema finds it.</summary>
     public bool IsOnPath(PgClass relation) => ClassOf(null, relation.Name)?.Oid == relation.Oid;
+
+    private IEnumerable<string> SchemasOf(string? written) =>
+        written is null ? Visible.SearchPath.Prepend(SchemaNames.Catalog) : [written];
+
+    private List<PgType> TypesOf(VisibleObjects visible)
+    {
+        var owners = visible.Objects.Select(it => it.Entry.Name).ToHashSet();
+        var used = new HashSet<int>();
+        foreach (var column in visible.Objects.SelectMany(it => it.Relation.Columns))
+        {
+            for (var type = Types.Of(column.Type); type is not null; type = type.Element ?? type.Base)
+                used.UnionWith([type.Oid, type.ArrayOid]);
+        }
+        return [.. Types.All.Where(it => it.Owner is null || owners.Contains(it.Owner) || used.Contains(it.Oid))];
+    }
 
     private IEnumerable<PgClass> ClassesOf(CatalogEntry entry, Relation relation)
     {
@@ -141,8 +188,7 @@ internal sealed class CatalogObjects
 
     private long NewOid(string id)
     {
-        var hash = SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(id));
-        var oid = FirstUserOid + (BinaryPrimitives.ReadUInt32BigEndian(hash) >> 2);
+        var oid = OidOf(id);
         while (!_taken.Add(oid))
             oid++;
         return oid;

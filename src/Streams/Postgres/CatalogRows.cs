@@ -7,15 +7,16 @@ namespace Millrace.Streams.Postgres;
 /// </summary>
 internal sealed class CatalogRows(CatalogObjects objects, PgSettings settings)
 {
-    public const int Utf8 = 6;
+    public const int Utf8 = 6, Btree = 403;
 
-    private const int DatabaseOid = 1, Heap = 2, Btree = 403, DefaultCollation = 100, DefaultTablespace = 1663,
+    private const int DatabaseOid = 1, Heap = 2, DefaultCollation = 100, DefaultTablespace = 1663,
         InternalLanguage = 12;
 
     public IEnumerable<CatalogRow> Of(string relation) => relation switch
     {
         "pg_class" => objects.Classes.Select(Class),
-        "pg_attribute" => objects.Classes.SelectMany(it => it.Columns.Select((column, i) => Attribute(it, column, i))),
+        "pg_attribute" => objects.Classes.SelectMany(
+            it => it.Columns.Select((column, i) => Attribute(it, column, i, objects.Types.Of(column.Type)))),
         "pg_attrdef" => objects.Relations.SelectMany(Defaults),
         "pg_index" => objects.Indexes.Select(Index),
         "pg_indexes" => objects.Indexes.Select(IndexListing),
@@ -31,7 +32,9 @@ internal sealed class CatalogRows(CatalogObjects objects, PgSettings settings)
         "pg_namespace" => objects.Schemas.Select(it => Namespace(it.Schema, it.Owner)),
         "pg_roles" => objects.Roles.Select(Role),
         "pg_user" => objects.Roles.Select(User),
-        "pg_type" => PgType.All.Select(Type),
+        "pg_type" => new TypeRows(objects).Types,
+        "pg_enum" => new TypeRows(objects).Labels,
+        "pg_range" => new TypeRows(objects).Ranges,
         "pg_proc" => ObjectIdentifiers.Procedures.Select(Procedure),
         "pg_settings" => settings.All.Select(it => Setting(it.Name, it.Value)),
         "pg_database" => [Database()],
@@ -49,19 +52,21 @@ internal sealed class CatalogRows(CatalogObjects objects, PgSettings settings)
 
     private HashSet<long> Indexed => field ??= [.. objects.Indexes.Select(it => it.Table!.Oid)];
 
-    private static int CollationOf(SqlType type) =>
-        (type.Element ?? type).Kind == TypeKind.Text ? DefaultCollation : 0;
+    public static int CollationOf(PgType type) =>
+        (type.Element ?? type).Underlying is { Type.Kind: TypeKind.Text, Kind: 'b', IsHeldAsText: false }
+            ? DefaultCollation : 0;
 
-    private static CatalogRow Attribute(PgClass relation, Column column, int index) => new()
+    private static CatalogRow Attribute(PgClass relation, Column column, int index, PgType type) => new()
     {
         ["attrelid"] = relation.Oid,
         ["attname"] = column.Name,
         ["attnum"] = index + 1,
-        ["atttypid"] = PgType.Of(column.Type).Oid,
-        ["atttypmod"] = PgType.ModifierOf(column.Type.Kind == TypeKind.Array ? column.Type.Element! : column.Type),
-        ["attlen"] = PgType.Of(column.Type).Length,
-        ["attndims"] = PgType.Of(column.Type).Element is null ? 0 : 1,
-        ["attcollation"] = CollationOf(PgType.Of(column.Type).Type),
+        ["atttypid"] = type.Oid,
+        ["atttypmod"] = (type.Element ?? type).Kind == 'd' ? -1
+            : PgType.ModifierOf(column.Type.Kind == TypeKind.Array ? column.Type.Element! : column.Type),
+        ["attlen"] = type.Length,
+        ["attndims"] = type.Element is null ? 0 : 1,
+        ["attcollation"] = CollationOf(type),
         ["attnotnull"] = column.IsNotNull,
         ["atthasdef"] = column.Computed is not null,
         ["attgenerated"] = column.Computed is null ? "" : "s",
@@ -81,7 +86,7 @@ internal sealed class CatalogRows(CatalogObjects objects, PgSettings settings)
             ["adbin"] = $"{it.Item.Computed}",
         });
 
-    private static CatalogRow Index(PgClass index) => new()
+    private CatalogRow Index(PgClass index) => new()
     {
         ["indexrelid"] = index.Oid,
         ["indrelid"] = index.Table!.Oid,
@@ -94,7 +99,7 @@ internal sealed class CatalogRows(CatalogObjects objects, PgSettings settings)
         ["indisready"] = true,
         ["indislive"] = true,
         ["indkey"] = index.Positions,
-        ["indcollation"] = index.Columns.Select(column => CollationOf(column.Type)),
+        ["indcollation"] = index.Columns.Select(column => CollationOf(objects.Types.Of(column.Type))),
         ["indclass"] = new int[index.Columns.Count],
         ["indoption"] = new int[index.Columns.Count],
     };
@@ -189,45 +194,6 @@ internal sealed class CatalogRows(CatalogObjects objects, PgSettings settings)
         ["usesuper"] = false,
         ["userepl"] = false,
         ["usebypassrls"] = false,
-    };
-
-    private static CatalogRow Type(PgType type) => new()
-    {
-        ["oid"] = type.Oid,
-        ["typname"] = type.Name,
-        ["typnamespace"] = CatalogObjects.Catalog.Oid,
-        ["typowner"] = ServerOid,
-        ["typlen"] = type.Length,
-        ["typbyval"] = type.Length is > 0 and <= 8,
-        ["typtype"] = "b",
-        ["typcategory"] = CategoryOf(type.Type),
-        ["typisdefined"] = true,
-        ["typdelim"] = ",",
-        ["typelem"] = type.Element?.Oid ?? 0,
-        ["typarray"] = type.ArrayOid,
-        ["typinput"] = ForArray(type, "array_in"),
-        ["typoutput"] = ForArray(type, "array_out"),
-        ["typreceive"] = ForArray(type, "array_recv"),
-        ["typsend"] = ForArray(type, "array_send"),
-        ["typalign"] = "i",
-        ["typstorage"] = "p",
-        ["typtypmod"] = -1,
-        ["typcollation"] = CollationOf(type.Type),
-    };
-
-    private static long ForArray(PgType type, string procedure) =>
-        type.Name[0] == '_' ? ObjectIdentifiers.Procedures.First(it => it.Name == procedure).Oid : 0;
-
-    private static string CategoryOf(SqlType type) => type.Kind switch
-    {
-        _ when type == SystemTypes.Char => "Z",
-        _ when type.IsNumber => "N",
-        TypeKind.Array => "A",
-        TypeKind.Boolean => "B",
-        TypeKind.Text => "S",
-        TypeKind.Date or TypeKind.Time or TypeKind.Timestamp or TypeKind.TimestampTz => "D",
-        TypeKind.Interval => "T",
-        _ => "U",
     };
 
     private static CatalogRow Procedure(NamedOid procedure) => new()

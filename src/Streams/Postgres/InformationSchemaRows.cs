@@ -76,10 +76,12 @@ internal sealed class InformationSchemaRows(CatalogObjects objects, bool hasMate
         ["enforced"] = "YES",
     });
 
-    private static CatalogRow Column(PgClass table, Column column, int index)
+    private CatalogRow Column(PgClass table, Column column, int index)
     {
         var type = column.Type;
-        var wire = PgType.Of(type);
+        var declared = objects.Types.Of(type);
+        var domain = declared.Kind == 'd' ? declared : null;
+        var wire = domain?.Base ?? declared;
         var isString = wire.Name is "text" or "varchar" or "bpchar";
         var isNumber = type is { IsNumber: true, Name: null };
         return OfTable(table, new()
@@ -88,9 +90,13 @@ internal sealed class InformationSchemaRows(CatalogObjects objects, bool hasMate
             ["ordinal_position"] = index + 1,
             ["dtd_identifier"] = $"{index + 1}",
             ["is_nullable"] = YesOrNo(!column.IsNotNull),
-            ["data_type"] = wire.Element is null ? wire.Format(null) : "ARRAY",
+            ["data_type"] = wire.Element is not null ? "ARRAY"
+                : wire.Schema == SchemaNames.Catalog ? wire.Format(null) : "USER-DEFINED",
+            ["domain_catalog"] = domain is null ? null : Database,
+            ["domain_schema"] = domain?.Schema,
+            ["domain_name"] = domain?.Name,
             ["udt_catalog"] = Database,
-            ["udt_schema"] = SchemaNames.Catalog,
+            ["udt_schema"] = wire.Schema,
             ["udt_name"] = wire.Name,
             ["character_maximum_length"] = isString ? type.Precision : null,
             ["character_octet_length"] =

@@ -37,12 +37,13 @@ internal sealed class ObjectIdentifiers(CatalogObjects objects)
         _ => new(SqlState.UndefinedFunction, $"function \"{name}\" does not exist"),
     };
 
-    private static long? TypeOidOf(string text)
+    private long? TypeOidOf(string text)
     {
         var isArray = text.EndsWith("[]", StringComparison.Ordinal);
         var isChar = text.Equals("char", StringComparison.OrdinalIgnoreCase); // Without quotes it is character(1).
         var names = Identifiers.Split(isArray ? text[..^2] : text);
-        if (!isChar && names is [_] or [SchemaNames.Catalog, _] && PgType.Named(names[^1]) is { } known)
+        if (!isChar && names is [_] or [_, _]
+            && objects.TypeOf(names is [var schema, _] ? schema : null, names[^1]) is { } known)
             return isArray && known.ArrayOid != 0 ? known.ArrayOid : known.Oid;
         try
         {
@@ -68,8 +69,8 @@ internal sealed class ObjectIdentifiers(CatalogObjects objects)
     {
         "regclass" => objects.ClassOf(oid) is not { } relation ? null
             : objects.IsOnPath(relation) ? Identifiers.Quote(relation.Name) : relation.QualifiedName,
-        "regtype" => PgType.Find(oid)?.Format(null),
-        _ => Candidates(type).FirstOrDefault(it => it.Oid == oid) is { } found ? Identifiers.Quote(found.Name) : null,
+        "regtype" => objects.TypeOf(oid) is { } found ? objects.Format(found, null) : null,
+        _ => Candidates(type).FirstOrDefault(it => it.Oid == oid) is { } named ? Identifiers.Quote(named.Name) : null,
     };
 
     private long? OidOf(string type, string text)

@@ -38,9 +38,9 @@ internal sealed partial class PgCatalog
         "pg_total_relation_size" or "pg_relation_size" or "pg_table_size" or "pg_indexes_size" or "pg_database_size"
             or "pg_tablespace_size" or "pg_stat_get_numscans" => Constant(Expr.Literal(default, SqlType.BigInt), args),
         "pg_tablespace_location" => Constant(Text(""), args),
-        "pg_is_other_temp_schema" or "pg_relation_is_publishable" or "pg_is_in_recovery" =>
-            Constant(Boolean(false), args),
-        "pg_type_is_visible" or "pg_function_is_visible" or "pg_collation_is_visible" or "pg_operator_is_visible"
+        "pg_is_other_temp_schema" or "pg_relation_is_publishable" or "pg_is_in_recovery"
+            or "pg_column_is_updatable" => Constant(Boolean(false), args),
+        "pg_function_is_visible" or "pg_collation_is_visible" or "pg_operator_is_visible"
             or "pg_opclass_is_visible" or "pg_conversion_is_visible" or "pg_statistics_obj_is_visible" =>
             Constant(Expr.True, args),
         "pg_my_temp_schema" => Expr.Literal(Datum.Of(0), SystemTypes.Oid),
@@ -98,8 +98,19 @@ internal sealed partial class PgCatalog
         return Datum.Of($"{(long)Math.Round(size, MidpointRounding.AwayFromZero)} {units[unit]}");
     }
 
-    private static Datum FormatType(Datum oid, Datum modifier) => oid.IsNull ? default : Datum.Of(
-        oid.Long == 0 ? "-" : PgType.Find(oid.Long)?.Format(modifier.IsNull ? null : (int)modifier.Long) ?? "???");
+    private static Datum FormatType(CatalogObjects objects, Datum oid, Datum modifier) => oid switch
+    {
+        { IsNull: true } => default,
+        { Long: 0 } => Datum.Of("-"),
+        _ => Datum.Of(objects.TypeOf(oid.Long) is { } type
+            ? objects.Format(type, modifier.IsNull ? null : (int)modifier.Long) : "???"),
+    };
+
+    /// <summary>The only method of indexes is btree, which has each of these properties.</summary>
+    private static Datum HasIndexProperty(Datum method, Datum property) =>
+        method.Long == CatalogRows.Btree && !property.IsNull && property.Text.ToLowerInvariant()
+            is "can_order" or "can_unique" or "can_multi_col" or "can_exclude" or "can_include"
+            ? Datum.Of(true) : default;
 
     private Expr? OfSession(string name, Expr[] args) => (name, args) switch
     {
@@ -136,8 +147,13 @@ internal sealed partial class PgCatalog
 
     private Expr? OfObjects(string name, Expr[] args) => (name, args) switch
     {
-        ("format_type", [var type, var modifier]) => Expr.Call(name, SqlType.Text, [OidOf(type), OidOf(modifier)],
-            all => row => FormatType(all[0](row), all[1](row))),
+        ("format_type", [var type, var modifier]) when Objects is var objects => Expr.Call(name, SqlType.Text,
+            [OidOf(type), OidOf(modifier)], all => row => FormatType(objects, all[0](row), all[1](row))),
+        ("pg_type_is_visible", [var oid]) when Objects is var objects => Strict(name, SqlType.Boolean, OidOf(oid),
+            it => objects.TypeOf(it.Long) is { } type ? Datum.Of(objects.IsOnPath(type)) : default),
+        ("pg_indexam_has_property", [var method, var property]) => Expr.Call(name, SqlType.Boolean,
+            [OidOf(method), property.Expect(SqlType.Text, "a property")],
+            all => row => HasIndexProperty(all[0](row), all[1](row))),
         ("pg_get_expr", [var expression, _, ..]) => expression.Cast(SqlType.Text),
         ("pg_table_is_visible", [var oid]) when Objects is var objects => Strict(name, SqlType.Boolean, OidOf(oid),
             it => objects.ClassOf(it.Long) is { } relation ? Datum.Of(objects.IsOnPath(relation)) : default),

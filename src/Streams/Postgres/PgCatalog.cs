@@ -40,7 +40,8 @@ internal sealed partial class PgCatalog(PgSettings settings, int processId) : IS
             }
             catch (SqlException error) when (error == _interruption)
             {
-                _objects = new CatalogObjects(await session.VisibleAsync(_needsPrivileges, cancellation));
+                var visible = await session.VisibleAsync(_needsPrivileges, cancellation);
+                _objects = new CatalogObjects(visible, PgTypes.Of(session.Catalog, session.ServerDefaults));
                 _relations.Clear();
             }
         }

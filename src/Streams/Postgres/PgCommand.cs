@@ -4,7 +4,10 @@ using Millrace.Streams.Values;
 namespace Millrace.Streams.Postgres;
 
 /// <summary>COPY (query) TO STDOUT, whose rows clients show as they come.</summary>
-internal sealed record CopyOut(Statement Query, bool IsCsv, bool HasHeader) : Statement;
+internal sealed record CopyOut(Statement Query, bool IsCsv, bool HasHeader) : Statement
+{
+    public bool IsBinary { get; init; }
+}
 
 /// <param name="Holds">Whether the cursor outlasts the transaction.</param>
 internal sealed record DeclareCursor(string Name, Statement Query, bool Holds) : Statement;
@@ -154,18 +157,23 @@ public sealed record PgCommand(Statement Statement, int Offset)
             var query = isQuery ? Query(to - 1) : Query(to, "TABLE ");
             Expect(isQuery ? [")", "to", "stdout"] : ["to", "stdout"]);
             var isCsv = false;
+            var isBinary = false;
             var hasHeader = false;
             while (_index < Last)
             {
                 if (Accept("csv"))
                     isCsv = true;
+                else if (Accept("binary"))
+                    isBinary = true;
                 else if (Accept("header"))
                     hasHeader = Accept("true") || Accept("on") || !(Accept("false") || Accept("off"));
                 else if (!Array.Exists(["with", "(", ")", ",", "format", "text"], Accept))
-                    throw SqlException.Unsupported(
-                        $"the COPY option {Current.Text}", Current.At, "There are FORMAT text, FORMAT csv and HEADER.");
+                    throw SqlException.Unsupported($"the COPY option {Current.Text}", Current.At,
+                        "There are FORMAT text, csv or binary, and HEADER.");
             }
-            return new CopyOut(query, isCsv, hasHeader);
+            return isBinary && (isCsv || hasHeader)
+                ? throw new SqlException(SqlState.SyntaxError, "cannot specify CSV or HEADER in BINARY mode")
+                : new CopyOut(query, isCsv, hasHeader) { IsBinary = isBinary };
         }
 
         private DeclareCursor Declare()

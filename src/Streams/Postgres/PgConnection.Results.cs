@@ -93,7 +93,7 @@ public sealed partial class PgConnection
     private async Task<SqlResult> StartAsync(Portal portal, Statement statement)
     {
         if (IsSetting(statement))
-            return portal.Result = Show((ShowStatement)statement);
+            return Started(portal, Show((ShowStatement)statement));
         var isChange = SqlSession.IsChange(statement);
         if (isChange && _settings.IsReadOnly)
             throw new SqlException(PgState.ReadOnly, "cannot change anything in a read-only transaction");
@@ -103,15 +103,23 @@ public sealed partial class PgConnection
             .BindAsync(session, () => session.ExecuteAsync(statement, portal.Parameters, cancellation), cancellation);
         if (isChange)
             NoteChange();
-        if (portal.Prepared.Description?.Columns is not { } promised || HaveSameTypes(promised, result.Columns ?? []))
+        return Started(portal, result);
+    }
+
+    private SqlResult Started(Portal portal, SqlResult result)
+    {
+        portal.ColumnTypes = TypesOf(result.Columns ?? []);
+        if (portal.Prepared.ColumnTypes?.SequenceEqual(portal.ColumnTypes, PgType.ByOid) != false)
             return portal.Result = result;
         result.Release?.Invoke();
         throw new SqlException(SqlState.NotSupported, "cached plan must not change result type");
     }
 
-    private static bool HaveSameTypes(IReadOnlyList<Column> promised, IReadOnlyList<Column> columns) =>
-        promised.Count == columns.Count && promised.Zip(columns)
-            .All(it => it.First.Type == it.Second.Type || PgType.Of(it.First.Type) == PgType.Of(it.Second.Type));
+    private PgType[] TypesOf(IReadOnlyList<Column> columns)
+    {
+        var types = Types;
+        return [.. columns.Select(column => types.OfResult(column.Type))];
+    }
 
     private async Task ReturnAsync(Portal portal, Statement statement, long maxRows)
     {
@@ -122,9 +130,9 @@ public sealed partial class PgConnection
             return;
         }
         if (portal.Prepared.Description is null)
-            WriteColumns(columns, []);
+            WriteColumns(columns, portal.ColumnTypes, []);
         var (count, isDone) = await SendAsync(
-            portal, row => WriteRow(row, columns, portal.Formats), maxRows, isPaged: maxRows < long.MaxValue);
+            portal, row => WriteRow('D', row, portal, portal.Formats), maxRows, isPaged: maxRows < long.MaxValue);
         if (isDone)
             Complete(result.Command == "SELECT" ? $"SELECT {count}" : result.Command);
         else
@@ -168,8 +176,8 @@ public sealed partial class PgConnection
         var columns = cursor.Result?.Columns
             ?? throw new SqlException(PgState.UndefinedCursor, $"\"{fetch.Cursor}\" is not an open cursor");
         if (portal.Prepared.Description is null && !fetch.Skips)
-            WriteColumns(columns, []);
-        Action<Datum[]> write = fetch.Skips ? _ => { } : row => WriteRow(row, columns, portal.Formats);
+            WriteColumns(columns, cursor.ColumnTypes, []);
+        Action<Datum[]> write = fetch.Skips ? _ => { } : row => WriteRow('D', row, cursor, portal.Formats);
         await WatchAsync(cursor, async () =>
         {
             var (count, isDone) = await SendAsync(cursor, write,
@@ -184,12 +192,16 @@ public sealed partial class PgConnection
     private async Task CopyAsync(Portal portal, CopyOut copy)
     {
         var columns = (await StartAsync(portal, copy.Query)).Columns!;
-        wire.Begin('H').Byte(0).Short(columns.Count).Bytes(new byte[2 * columns.Count]).End();
+        var format = copy.IsBinary ? 1 : 0;
+        wire.Begin('H').Byte(format).Short(columns.Count);
+        foreach (var _ in columns)
+            wire.Short(format);
+        wire.End();
         if (copy.HasHeader)
             WriteLine(columns.Select(column => column.Name));
-        var (count, _) = await SendAsync(portal,
+        var count = copy.IsBinary ? await CopyBinaryAsync(portal) : (await SendAsync(portal,
             row => WriteLine(columns.Select((column, i) => PgValues.Format(row[i], InZone(column.Type)))),
-            long.MaxValue);
+            long.MaxValue)).Count;
         wire.Begin('c').End();
         Complete($"COPY {count}");
 
@@ -198,6 +210,19 @@ public sealed partial class PgConnection
             var line = string.Join(copy.IsCsv ? ',' : '\t', fields.Select(field => CopyField(field, copy.IsCsv)));
             wire.Begin('d').Utf8(line).Byte('\n').End();
         }
+    }
+
+    /// <summary>Npgsql expects the header in the message of the first row, as PostgreSQL sends it.</summary>
+    private async Task<long> CopyBinaryAsync(Portal portal)
+    {
+        byte[] header = [.. "PGCOPY\n"u8, 0xff, .. "\r\n\0"u8, .. new byte[2 * sizeof(int)]];
+        var (count, _) = await SendAsync(portal, row =>
+        {
+            WriteRow('d', row, portal, [true], header);
+            header = [];
+        }, long.MaxValue);
+        wire.Begin('d').Bytes(header).Short(-1).End();
+        return count;
     }
 
     /// <summary>Writes rows until the result ends or the limit is reached.</summary>
@@ -231,25 +256,29 @@ public sealed partial class PgConnection
         }
     }
 
-    private void WriteColumns(IReadOnlyList<Column> columns, IReadOnlyList<bool> formats)
+    private void WriteColumns(IReadOnlyList<Column> columns, IReadOnlyList<PgType> types, IReadOnlyList<bool> formats)
     {
+        var known = Types;
         wire.Begin('T').Short(columns.Count);
         foreach (var (i, column) in columns.Index())
         {
-            var type = PgType.Of(column.Type);
-            wire.Text(column.Name).Int(0).Short(0).Int(type.Oid).Short(type.Length)
+            var relation = known.OidOf(column.Origin);
+            wire.Text(column.Name).Int(relation).Short(relation == 0 ? 0 : column.Origin!.Position)
+                .Int(types[i].Oid).Short(types[i].Length)
                 .Int(PgType.ModifierOf(column.Type)).Short(Portal.IsBinary(formats, i) ? 1 : 0);
         }
         wire.End();
     }
 
-    private void WriteRow(Datum[] row, IReadOnlyList<Column> columns, IReadOnlyList<bool> formats)
+    private void WriteRow(
+        char message, Datum[] row, Portal source, IReadOnlyList<bool> formats, ReadOnlySpan<byte> header = default)
     {
-        wire.Begin('D').Short(columns.Count);
+        var (columns, types) = (source.Result!.Columns!, source.ColumnTypes);
+        wire.Begin(message).Bytes(header).Short(columns.Count);
         try
         {
             for (var i = 0; i < columns.Count; i++)
-                PgValues.Write(wire, row[i], InZone(columns[i].Type), Portal.IsBinary(formats, i));
+                PgValues.Write(wire, row[i], InZone(columns[i].Type), Portal.IsBinary(formats, i), types[i]);
         }
         catch
         {
@@ -259,7 +288,13 @@ public sealed partial class PgConnection
         wire.End();
     }
 
-    private SqlType InZone(SqlType type) => type.Leaf.Kind == TypeKind.TimestampTz ? type.In(_settings.TimeZone) : type;
+    private SqlType InZone(SqlType type) => type.Leaf switch
+    {
+        { Kind: TypeKind.TimestampTz } => type.In(_settings.TimeZone),
+        { Declared: not null, OtherName: "tstzrange" or "tstzmultirange" } =>
+            PgValues.WithBoundsIn(_settings.TimeZone, type),
+        _ => type,
+    };
 
     private void Complete(string tag)
     {

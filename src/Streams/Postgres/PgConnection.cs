@@ -17,6 +17,9 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
 {
     public const string Database = "millrace";
 
+    /// <summary>The application_name of <c>millrace sql</c>.</summary>
+    public const string OwnClient = "millrace sql";
+
     private const int MaxStatements = 1000, MaxStatementChars = 8 << 20, MaxPortals = 32;
 
     private readonly Dictionary<string, Prepared> _statements = [];
@@ -42,6 +45,10 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
 
     /// <summary>Whether the user still exists.</summary>
     public Func<bool> IsUserValid { get; init; } = () => true;
+
+    /// <summary>Our own client loads no types, so it gets only those that each of its releases knows.</summary>
+    private PgTypes Types => _settings["application_name"] == OwnClient ? PgTypes.Basic
+        : PgTypes.Of(session.Catalog, session.ServerDefaults);
 
     /// <summary>Cancels the request that is being handled, if there is one.</summary>
     public void Cancel()
@@ -212,14 +219,17 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
         if (commands.Count > 1)
             throw new SqlException(SqlState.SyntaxError, "cannot insert multiple commands into a prepared statement");
         var prepared = _current = new Prepared(text, commands.FirstOrDefault());
-        var declared = given.ConvertAll(PgType.OfParameter);
+        if (given.Exists(oid => oid != 0 && Types.Find(oid) is null))
+            await session.CatalogAsync(closing); // The client can have a new type from another node.
+        var declared = given.ConvertAll(Types.OfParameter);
         var description = await DescriptionOfAsync(
             prepared.Command?.Statement, declared.ConvertAll(it => it?.Type ?? SqlType.Unknown));
         prepared = prepared with
         {
             Description = description,
             ParameterTypes =
-                [.. description.Parameters.Select((type, i) => declared.ElementAtOrDefault(i) ?? PgType.Of(type))],
+                [.. description.Parameters.Select((type, i) => declared.ElementAtOrDefault(i) ?? Types.Of(type))],
+            ColumnTypes = description.Columns is { } columns ? TypesOf(columns) : null,
         };
         if (name != "" && (_statements.Count >= MaxStatements || _statements.Values.Append(prepared)
             .Sum(it => it.Text.Length + it.ParameterTypes.Count) > MaxStatementChars))
@@ -241,10 +251,10 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
         if (values.Count != types.Count || (formats.Count > 1 && formats.Count != types.Count))
             throw PgMessage.Violation(
                 $"bind message supplies {values.Count} parameters, but the statement requires {types.Count}");
-        if (results.Count > 1 && results.Count != ColumnsOf(prepared)?.Count)
+        if (results.Count > 1 && results.Count != ColumnsOf(prepared).Columns?.Count)
             throw PgMessage.Violation("bind message has not one result format for each column");
-        var parameters = values.Select((value, i) => new SqlParameter(
-            types[i], PgValues.Read(value, prepared.ParameterTypes[i], InZone(types[i]), Portal.IsBinary(formats, i))));
+        var parameters = values.Select((value, i) => new SqlParameter(types[i], PgValues.Read(
+            value, prepared.ParameterTypes[i], InZone(types[i]), Portal.IsBinary(formats, i), _settings.TimeZone)));
         if (name == "")
             await ClosePortalAsync(name);
         RequireFreePortal(name);
@@ -257,7 +267,7 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
         var (isStatement, name) = Target(message);
         var portal = isStatement ? null : PortalOf(name);
         var prepared = portal?.Prepared ?? StatementOf(name);
-        var columns = portal?.Result?.Columns ?? ColumnsOf(prepared);
+        var (columns, types) = portal?.Result?.Columns is { } own ? (own, portal.ColumnTypes) : ColumnsOf(prepared);
         if (isStatement)
         {
             wire.Begin('t').Short(prepared.ParameterTypes.Count);
@@ -268,7 +278,7 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
         if (columns is null || prepared.Command?.Statement is CopyOut)
             wire.Begin('n').End();
         else
-            WriteColumns(columns, portal?.Formats ?? []);
+            WriteColumns(columns, types!, portal?.Formats ?? []);
         return Task.CompletedTask;
     }
 
@@ -304,9 +314,9 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
     private Portal PortalOf(string name) => _portals.GetValueOrDefault(name)
         ?? throw new SqlException(PgState.UndefinedCursor, $"cursor \"{name}\" does not exist");
 
-    private IReadOnlyList<Column>? ColumnsOf(Prepared prepared) =>
-        prepared.Command?.Statement is FetchRows { Skips: false } fetch
-        ? PortalOf(fetch.Cursor).Result?.Columns : prepared.Description?.Columns;
+    private (IReadOnlyList<Column>? Columns, IReadOnlyList<PgType>? Types) ColumnsOf(Prepared prepared) =>
+        prepared.Command?.Statement is FetchRows { Skips: false } fetch && PortalOf(fetch.Cursor) is var cursor
+        ? (cursor.Result?.Columns, cursor.ColumnTypes) : (prepared.Description?.Columns, prepared.ColumnTypes);
 
     private void RequireFreePortal(string name)
     {

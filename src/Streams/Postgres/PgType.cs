@@ -1,3 +1,4 @@
+using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Postgres;
@@ -9,7 +10,7 @@ public sealed record PgType(int Oid, string Name, SqlType Type, short Length, in
 {
     public const int Json = 114, Jsonb = 3802, ObjectId = 26, Padded = 1042, Varchar = 1043;
 
-    private const int UnknownOid = 705;
+    internal const int UnknownOid = 705;
 
     /// <summary>The first type of each kind is the one that results have.</summary>
     private static readonly PgType[] Scalars =
@@ -33,10 +34,39 @@ public sealed record PgType(int Oid, string Name, SqlType Type, short Length, in
     public static IReadOnlyList<PgType> All { get; } =
     [
         .. Scalars,
-        .. Scalars.Select(it => new PgType(it.ArrayOid, $"_{it.Name}", SqlType.ArrayOf(it.Type), -1, 0, it)),
+        .. Scalars.Select(it => it.ArrayType()),
         new(22, "int2vector", SystemTypes.Int2Vector, -1, 0, Scalars.First(it => it.Name == "int2")),
         new(30, "oidvector", SystemTypes.OidVector, -1, 0, Scalars.First(it => it.Name == "oid")),
     ];
+
+    /// <summary>PostgreSQL's own types whose values are text in the engine. <see cref="PgTypes"/> adds them.</summary>
+    internal static IReadOnlyList<PgType> HeldAsText { get; } =
+    [
+        Other(869, Network.Inet, 1041), Other(650, Network.Cidr, 651),
+        Other(829, MacAddresses.Short, 1040) with { Length = 6 },
+        Other(774, MacAddresses.Long, 775) with { Length = 8 },
+        .. Ranges("int4", 3904, 4451, 6150), .. Ranges("num", 3906, 4532, 6151), .. Ranges("ts", 3908, 4533, 6152),
+        .. Ranges("tstz", 3910, 4534, 6153), .. Ranges("date", 3912, 4535, 6155), .. Ranges("int8", 3926, 4536, 6157),
+    ];
+
+    internal static IEqualityComparer<PgType> ByOid { get; } =
+        EqualityComparer<PgType>.Create((a, b) => a?.Oid == b?.Oid);
+
+    internal string Schema { get; init; } = SchemaNames.Catalog;
+
+    /// <summary>As in pg_type.typtype: base, domain, enum, range or multirange.</summary>
+    internal char Kind { get; init; } = 'b';
+
+    /// <summary>A domain's base type, a range's subtype, or a multirange's range type.</summary>
+    internal PgType? Base { get; init; }
+
+    /// <summary>The source or the object of the catalog that defines it; null if every user may see it.</summary>
+    internal string? Owner { get; init; }
+
+    /// <summary>The type whose formats a domain has; for any other type, itself.</summary>
+    internal PgType Underlying => Kind == 'd' ? Base!.Underlying : this;
+
+    internal bool IsHeldAsText => Kind != 'd' && Type is { Kind: TypeKind.Text, OtherName: not null };
 
     /// <summary>Whether its text is not that of its values, as regclass shows a name for a number.</summary>
     public bool IsSymbolic => SystemTypes.IsIdentifier(Type.Element ?? Type) || SystemTypes.IsVector(Type);
@@ -44,10 +74,6 @@ public sealed record PgType(int Oid, string Name, SqlType Type, short Length, in
     public static PgType? Find(long oid) => All.FirstOrDefault(it => it.Oid == oid);
 
     public static PgType? Named(string name) => All.FirstOrDefault(it => it.Name == name);
-
-    /// <summary>The type that a client declares for a parameter; null if the server is to infer it.</summary>
-    public static PgType? OfParameter(int oid) => oid is 0 or UnknownOid ? null : Find(oid)
-        ?? throw SqlException.Unsupported($"the parameter type with OID {(uint)oid}", hint: "Send the value as text.");
 
     /// <summary>Maps, structs and arrays of arrays, which PostgreSQL lacks, are jsonb.</summary>
     public static PgType Of(SqlType type) => type switch
@@ -72,7 +98,7 @@ public sealed record PgType(int Oid, string Name, SqlType Type, short Length, in
         _ => precision,
     };
 
-    /// <summary>The name that format_type returns.</summary>
+    /// <summary>The name that format_type returns for a type of pg_catalog.</summary>
     /// <param name="modifier">Null if it is not known, and negative if there is none.</param>
     public string Format(int? modifier) => Oid switch
     {
@@ -85,6 +111,20 @@ public sealed record PgType(int Oid, string Name, SqlType Type, short Length, in
         _ when Type.Kind == TypeKind.Numeric => $"numeric({(modifier - 4) >> 16},{(modifier - 4) & 0xffff})",
         _ => $"{Type with { Precision = modifier }}",
     };
+
+    internal PgType ArrayType() =>
+        new(ArrayOid, $"_{Name}", SqlType.ArrayOf(Type), -1, 0, this) { Schema = Schema, Owner = Owner };
+
+    private static PgType Other(int oid, string name, int arrayOid) =>
+        new(oid, name, SqlType.Other(name).AsDeclared(), -1, arrayOid);
+
+    private static PgType[] Ranges(string prefix, int oid, int multirangeOid, int multirangeArrayOid)
+    {
+        var name = $"{prefix}range";
+        var range = Other(oid, name, oid + 1) with { Kind = 'r', Base = Of(SqlRange.Subtypes[name]) };
+        var multirange = Other(multirangeOid, $"{prefix}multirange", multirangeArrayOid);
+        return [range, multirange with { Kind = 'm', Base = range }];
+    }
 
     private static PgType Identifier(int oid, string name, int arrayOid) =>
         new(oid, name, SystemTypes.Identifier(name), 4, arrayOid);

@@ -5,7 +5,7 @@ using Millrace.Streams.Values;
 namespace Millrace.Streams.Postgres;
 
 /// <summary>Converts values from and to PostgreSQL's text and binary formats.</summary>
-internal static class PgValues
+internal static partial class PgValues
 {
     /// <summary>PostgreSQL counts from 2000-01-01.</summary>
     private const long EpochDays = 10_957, EpochMicros = EpochDays * Times.Day;
@@ -17,7 +17,8 @@ internal static class PgValues
         ? JsonValues.ToJson(value, type).Text : SqlText.Format(value, type);
 
     /// <summary>Writes a value after its length.</summary>
-    public static void Write(PgStream to, Datum value, SqlType type, bool isBinary)
+    /// <param name="wire">The type that the client was told; null if it follows from the kind.</param>
+    public static void Write(PgStream to, Datum value, SqlType type, bool isBinary, PgType? wire = null)
     {
         if (value.IsNull)
         {
@@ -27,8 +28,12 @@ internal static class PgValues
         var at = to.BeginLength();
         if (isBinary && type.Name == SystemTypes.Char.Name)
             to.Byte(value.Bytes.IsEmpty ? 0 : value.Bytes[0]);
-        else if (type.Kind == TypeKind.Text)
+        else if (isBinary && wire is { IsHeldAsText: true })
+            WriteHeldAsText(to, value, wire);
+        else if (type.Kind == TypeKind.Text && (isBinary || type.Output is null))
             to.Bytes(value.Bytes);
+        else if (isBinary && type.Kind == TypeKind.Array && !IsJson(type))
+            WriteArray(to, value.Items, type.Element!, wire?.Element ?? PgType.Of(type.Element!));
         else if (isBinary)
             WriteBinary(to, value, type);
         else if (type is { IsInteger: true, Output: null })
@@ -39,15 +44,19 @@ internal static class PgValues
     }
 
     /// <param name="wire">The type that the client declared, or was told.</param>
+    /// <param name="zone">That of the bounds of a range in text; null for UTC.</param>
     /// <exception cref="SqlException">The bytes are no value of the type.</exception>
-    public static Datum Read(ReadOnlyMemory<byte>? bytes, PgType wire, SqlType type, bool isBinary)
+    public static Datum Read(
+        ReadOnlyMemory<byte>? bytes, PgType wire, SqlType type, bool isBinary, SqlTimeZone? zone = null)
     {
         if (bytes is not { } given)
             return default;
         if (!isBinary)
-            return Parse(given.Span, type);
+            return Normalized(Parse(given.Span, type), wire, zone ?? SqlTimeZone.Utc);
+        wire = wire.Underlying;
         var fields = new PgMessage('\0', given);
-        var hasLength = wire.Length < 0 || wire.Length == given.Length || wire.Type == SystemTypes.Name;
+        var hasLength = wire.Length < 0 || wire.Length == given.Length || wire.Type == SystemTypes.Name
+            || wire.Kind == 'e' || wire.IsHeldAsText;
         var value = hasLength ? ReadBinary(fields, wire, type) : default;
         return value.IsNull || fields.Remaining > 0 ? throw Invalid(wire) : value;
     }
@@ -92,18 +101,16 @@ internal static class PgValues
         TypeKind.Date => to.Int((int)(value.Long - EpochDays)),
         TypeKind.Timestamp or TypeKind.TimestampTz => to.Long(value.Long - EpochMicros),
         TypeKind.Interval => to.Long(value.Interval.Micros).Int(value.Interval.Days).Int(value.Interval.Months),
-        TypeKind.Array => WriteArray(to, value.Items, type.Element!),
         _ => to.Bytes(value.Bytes),
     };
 
-    private static PgStream WriteArray(PgStream to, Datum[] items, SqlType element)
+    private static void WriteArray(PgStream to, Datum[] items, SqlType element, PgType wire)
     {
-        to.Int(items.Length > 0 ? 1 : 0).Int(items.Any(it => it.IsNull) ? 1 : 0).Int(PgType.Of(element).Oid);
+        to.Int(items.Length > 0 ? 1 : 0).Int(items.Any(it => it.IsNull) ? 1 : 0).Int(wire.Oid);
         if (items.Length > 0)
             to.Int(items.Length).Int(1);
         foreach (var item in items)
-            Write(to, item, element, isBinary: true);
-        return to;
+            Write(to, item, element, isBinary: true, wire.Underlying);
     }
 
     /// <summary>Writes groups of four digits that are aligned at the point, without zero groups at either end.
@@ -144,6 +151,7 @@ internal static class PgValues
         TypeKind.Timestamp or TypeKind.TimestampTz => Datum.Of(Times.Add(from.Long(), EpochMicros)),
         TypeKind.Interval => Datum.Of(new SqlInterval(Micros: from.Long(), Days: from.Int(), Months: from.Int())),
         TypeKind.Array => ReadArray(from, wire.Element!, type.Element!),
+        _ when wire.IsHeldAsText => ReadHeldAsText(from, wire),
         _ when wire.Oid == PgType.Jsonb && from.Byte() != 1 => default,
         _ => Parse(from.Bytes(from.Remaining).Span, type),
     };

@@ -15,6 +15,9 @@ internal sealed record Prepared(string Text, PgCommand? Command)
     public SqlDescription? Description { get; init; }
 
     public IReadOnlyList<PgType> ParameterTypes { get; init; } = [];
+
+    /// <summary>The types of the description's columns.</summary>
+    public IReadOnlyList<PgType>? ColumnTypes { get; init; }
 }
 
 /// <summary>A statement with its parameters, and then its running query, of which it holds at most one batch.</summary>
@@ -42,6 +45,9 @@ internal sealed class Portal(Prepared prepared, IReadOnlyList<SqlParameter> para
 
     /// <summary>Null until the statement is executed.</summary>
     public SqlResult? Result { get; set; }
+
+    /// <summary>The types of the result's columns.</summary>
+    public IReadOnlyList<PgType> ColumnTypes { get; set; } = [];
 
     public bool HasFailed { get; set; }
 

@@ -53,7 +53,7 @@ internal sealed class CachedPlan(
         }
         for (var i = 0; i < given.Count; i++)
         {
-            if (given[i].Type != parameters[i].Type || given[i].Value is not { } value)
+            if (!SqlType.WithDeclared.Equals(given[i].Type, parameters[i].Type) || given[i].Value is not { } value)
                 return false;
             values[i] = value;
         }

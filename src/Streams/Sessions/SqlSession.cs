@@ -49,6 +49,9 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
 
     internal Compatibility ServerDefaults => _session.Engine.Host.Compatibility;
 
+    /// <summary>The catalog as this node last read it.</summary>
+    internal Catalog Catalog => _session.Engine.Catalog.Current;
+
     /// <summary>Set while a transaction's queries must repeat their results.</summary>
     internal RepeatableReads? Reads
     {
@@ -77,7 +80,7 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
         {
             using var snapshot = new Snapshot();
             var cached = CachedPlanOf(statement, [], _session.Engine.Catalog.Current, out _);
-            if (cached?.Described is var (known, description) && known.SequenceEqual(given)
+            if (cached?.Described is var (known, description) && known.SequenceEqual(given, SqlType.WithDeclared)
                 && cached.TryTake(snapshot, _session.Moments))
                 return description;
             var types = Enumerable.Range(0, Math.Max(given.Count, statement.ParameterCount))
@@ -160,6 +163,10 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
 
     public void Dispose() => _session.Dispose();
 
+    /// <inheritdoc cref="SqlEngine.CatalogAsync"/>
+    internal Task<Catalog> CatalogAsync(CancellationToken cancellation) =>
+        _session.Guard(() => _session.Engine.CatalogAsync(cancellation), cancellation);
+
     /// <inheritdoc cref="Permissions.VisibleAsync"/>
     internal Task<VisibleObjects> VisibleAsync(bool hasPrivileges, CancellationToken cancellation) =>
         _session.Guard(() => _session.Permissions.VisibleAsync(SearchPath, hasPrivileges, cancellation), cancellation);
@@ -236,6 +243,7 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
             Cast = (value, type) => system?.Cast(value, type),
             IsBatch = true,
             TimeZone = TimeZone,
+            ShowsTypes = ServerDefaults.ShowsSourceTypes,
             Parameters = parameters,
             Function = (name, args) => system?.Bind(name, args) ?? name switch
             {

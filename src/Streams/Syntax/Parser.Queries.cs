@@ -208,6 +208,8 @@ public sealed partial class Parser
     {
         var at = Current.At;
         var isLateral = Accept("lateral");
+        if (Is("(", 2) && Accept("rows", "from"))
+            return WithAlias(ParseRowsFrom(at));
         if (isLateral && !IsFunction() && !Is("("))
             throw SqlException.Unsupported("LATERAL with anything but a function or a subquery", at);
         FromItem item;
@@ -231,6 +233,18 @@ public sealed partial class Parser
         else if (!IsMatch)
             item = WithAlias(item);
         return IsMatch ? WithAlias(ParseMatch(item)) : item;
+    }
+
+    private FromFunction ParseRowsFrom(Position at)
+    {
+        var calls = InParentheses(() => Separated(() =>
+        {
+            var function = new FromFunction(IsFunction() ? ParsePrimary() : throw Unexpected("a function"), false);
+            return (FromFunction.ReturnsRecords(function.Call.Text) ? WithColumnDefinitions(function) : function).Call;
+        }));
+        return new FromFunction(
+            calls is [var only] ? only : Term.Call(FromFunction.SideBySide, at, [.. calls]),
+            Accept("with", "ordinality"));
     }
 
     private FromItem WithAlias(FromItem item) =>

@@ -95,6 +95,9 @@ public sealed record FromQuery(Query Query, bool IsLateral = false) : FromItem(Q
 /// <param name="Call">If it returns records, its type is a struct of the columns that the query defines.</param>
 public sealed record FromFunction(Term Call, bool HasOrdinality) : FromItem(Call.At)
 {
+    /// <summary>The call that stands for ROWS FROM with several functions, which are its arguments.</summary>
+    internal const string SideBySide = "rows from";
+
     internal static bool ReturnsRecords(string function) =>
         function is "jsonb_to_record" or "jsonb_to_recordset" or "json_to_record" or "json_to_recordset";
 

@@ -46,6 +46,8 @@ internal static class Remedies
         ("datediff", "Subtract the times."),
         ("time_bucket", "Use date_bin(size, time, origin), or TUMBLE."),
         ("to_ascii", "PostgreSQL has it only for other encodings than UTF8. Use translate."),
+        ("to_tsvector,to_tsquery,plainto_tsquery,phraseto_tsquery,websearch_to_tsquery",
+            "Full-text search needs PostgreSQL's dictionaries. Use ILIKE or ~*, or replicate into a search index."),
         ("timeofday", "Use to_char(now(), pattern)."),
         ("jsonb_populate_record,json_populate_record", "Write FROM jsonb_to_record(value) AS r (name type, ...)."),
         ("jsonb_populate_recordset,json_populate_recordset",
@@ -54,7 +56,8 @@ internal static class Remedies
 
     private static readonly Dictionary<string, string> Columns = Index(
         ("rowtime", "Use _timestamp."), ("rowkey", "Use _key."), ("rowoffset", "Use _offset."),
-        ("rowpartition", "Use _partition."), ("default", "Columns have no defaults. Write NULL."));
+        ("rowpartition", "Use _partition."), ("default", "Columns have no defaults. Write NULL."),
+        ("xmin,xmax,cmin,cmax,ctid", "PostgreSQL's log lacks its system columns. Leave the column out of the model."));
 
     private static readonly Dictionary<string, string> Options = Index(
         ("kafka_topic", "Write topic = '...'."),

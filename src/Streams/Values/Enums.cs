@@ -15,6 +15,10 @@ internal static class Enums
     public static Datum Checked(Datum text, SqlType type) =>
         type.Labels!.Contains(text.Text) ? text : throw Unknown(text, type);
 
+    /// <summary>Whether an enum has all labels of another, in the same order.</summary>
+    public static bool Includes(SqlType whole, SqlType part) => (whole.Labels, part.Labels) is ({ } all, { } some)
+        && (all.SequenceEqual(some) || all.Intersect(some).SequenceEqual(some));
+
     /// <summary>Returns the function that gives a label its place in the order.</summary>
     public static Func<Datum, Datum> Positions(SqlType type)
     {

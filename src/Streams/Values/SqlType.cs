@@ -58,6 +58,10 @@ public sealed record SqlType(TypeKind Kind)
     /// <summary>Text that is compared without regard to case.</summary>
     public static readonly SqlType Citext = Text with { Name = "citext" };
 
+    /// <summary>Also tells apart the types that differ only in their <see cref="Declared"/> names.</summary>
+    internal static readonly IEqualityComparer<SqlType> WithDeclared =
+        EqualityComparer<SqlType>.Create((a, b) => a == b && a?.Leaf.Declared == b?.Leaf.Declared);
+
     /// <summary>The digits of a numeric, the fractional digits of a time, or the length of a varchar.</summary>
     public int? Precision { get; init; }
 
@@ -94,6 +98,14 @@ public sealed record SqlType(TypeKind Kind)
 
     /// <summary>Only the binding depends on it, so it does not make another type.</summary>
     internal TypeVariant Variant { get; init; }
+
+    /// <summary>The name by which clients know it. It does not make another type, and an array's is its elements'.
+    /// </summary>
+    internal TypeName? Declared { get; init; }
+
+    /// <summary>Whether it is a network type, or an array of one, that is compared as in PostgreSQL.</summary>
+    internal bool IsAddress => Leaf.Declared is not null
+        && OtherName is Network.Inet or Network.Cidr or MacAddresses.Short or MacAddresses.Long;
 
     /// <summary>The length of an array that is a model's embedding, for sinks. It does not make another type.</summary>
     internal int? Dimensions { get; init; }
@@ -155,6 +167,12 @@ public sealed record SqlType(TypeKind Kind)
     /// <summary>The same text or array of text with a collation.</summary>
     internal SqlType With(Collation? collation) =>
         Leaf.Collation == collation ? this : Map(text => text with { Collation = collation });
+
+    /// <summary>The same type with its <see cref="Declared"/> name, if it is citext or is text only here.</summary>
+    internal SqlType AsDeclared() => Declared is not null || Kind != TypeKind.Text ? this : this with
+    {
+        Declared = this == Citext ? TypeName.Citext : OtherName is { } name ? TypeName.BuiltIn(name) : null,
+    };
 
     /// <summary>The same type, whose instants are written and read in a zone.</summary>
     internal SqlType In(SqlTimeZone zone) => zone.IsUtc || !HasInstant ? this : Zoned(zone);

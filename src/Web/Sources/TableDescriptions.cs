@@ -120,7 +120,9 @@ internal sealed class TableDescriptions(DatabaseFacts facts)
         if (facts.Types.FirstOrDefault(it => IsNamed(element, it.Schema, it.Name)) is { BaseType: { } of } domain)
         {
             var plainer = column with { Type = of + column.Type[element.Length..] };
-            return OfPostgres(plainer with { Collation = column.Collation ?? domain.Collation }, table);
+            var ofBase = OfPostgres(plainer with { Collation = column.Collation ?? domain.Collation }, table);
+            var isOverArray = ofBase.Type.Count('[') > column.Type.Count('[');
+            return isOverArray ? ofBase : ofBase with { Domain = new(domain.Schema, domain.Name) };
         }
         var labels = (table.Labels ?? []).Where(label => label.Type == element).ToList();
         return new ColumnFacts(column.Id, column.Name, column.Type)

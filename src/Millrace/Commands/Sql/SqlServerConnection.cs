@@ -117,7 +117,7 @@ internal sealed class SqlServerConnection(NpgsqlDataSource source, NpgsqlConnect
             Database = PgConnection.Database,
             Username = login[0],
             Password = login[1],
-            ApplicationName = "millrace sql",
+            ApplicationName = PgConnection.OwnClient,
             Pooling = false,
             Timeout = 60,
             CommandTimeout = 0,
