@@ -86,7 +86,17 @@ public sealed class MillraceBroker : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The broker refuses the topic; the message says why.</exception>
     public async Task<StreamedTable> CreateTableAsync(string topic, params string[] key)
     {
-        var table = new StreamedTable(this, _options.Time, topic, key);
+        var table = new StreamedTable(new TableTopic(this, _options.Time, topic, key));
+        await CreateTopicAsync(topic);
+        return table;
+    }
+
+    /// <inheritdoc cref="CreateTableAsync(string, string[])"/>
+    /// <typeparam name="TRow">A class with a property for each column, such as a generated one.</typeparam>
+    public async Task<StreamedTable<TRow>> CreateTableAsync<TRow>(string topic, params string[] key)
+        where TRow : notnull
+    {
+        var table = new StreamedTable<TRow>(new TableTopic(this, _options.Time, topic, key));
         await CreateTopicAsync(topic);
         return table;
     }

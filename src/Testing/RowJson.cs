@@ -9,6 +9,8 @@ namespace Millrace.Testing;
 /// <summary>Writes .NET's values as <c>--events json</c> writes the corresponding types of PostgreSQL.</summary>
 internal static class RowJson
 {
+    public const string InstantFormat = "yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'";
+
     /// <summary>JavaScript rounds larger integers, so they are strings.</summary>
     private const long MaxExactInteger = (1L << 53) - 1;
 
@@ -23,7 +25,7 @@ internal static class RowJson
             new ValueWriter<decimal>(number => Text(number)),
             new ValueWriter<long>(Integer),
             new ValueWriter<TimeOnly>(time => Text(time, "HH:mm:ss.FFFFFF")),
-            new ValueWriter<DateTimeOffset>(time => Text(time.UtcDateTime, "yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'")),
+            new ValueWriter<DateTimeOffset>(time => Text(time.UtcDateTime, InstantFormat)),
         },
     };
 

@@ -6,7 +6,13 @@ namespace Millrace.Pipelines.Types;
 
 /// <param name="Columns">Null for a collection, whose documents have no schema.</param>
 /// <param name="Key">The names of the key's columns.</param>
-internal sealed record EventTable(string Name, IReadOnlyList<Field>? Columns, IReadOnlyList<string> Key);
+internal sealed record EventTable(string Name, IReadOnlyList<Field>? Columns, IReadOnlyList<string> Key)
+{
+    /// <summary>The enums of the columns or of their elements, by the columns' names.</summary>
+    public Dictionary<string, EventEnum> Enums { get; init; } = [];
+}
+
+internal sealed record EventEnum(string Name, IReadOnlyList<string> Labels);
 
 /// <summary>
 /// The JSON Schema of what <see cref="Millrace.Schemas.Converters.PlainJson"/> writes. No column of a row is required:

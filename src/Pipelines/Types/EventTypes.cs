@@ -4,6 +4,8 @@ using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Status;
+using Millrace.Schemas.Tables;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Pipelines.Types;
 
@@ -26,7 +28,8 @@ public sealed record EventTypes(string Language, string Text, string? Warning)
         var reader = TopicOptions.IsServedBy(pipeline.Capture, connectors.Properties(pipeline.Name))
             ? pipeline.Capture : pipeline.Name;
         var capture = await connectors.ConfigForAsync(pipeline.Capture, reader, cancellation);
-        var all = await new SourceSurvey(connectors.Plugins, capture).TablesAsync(cancellation);
+        var survey = new SourceSurvey(connectors.Plugins, capture);
+        var all = await survey.TablesAsync(cancellation);
         var pattern = TableSelection.PatternOf(name, TableSelection.TableParts);
         var chosen = all.FindAll(table => pattern.IsMatch(table.Listed) || table.Names.FullName == name);
         if (chosen.Count == 0)
@@ -37,7 +40,29 @@ public sealed record EventTypes(string Language, string Text, string? Warning)
         [
             .. from table in chosen.OrderBy(it => it.Listed, StringComparer.Ordinal)
                let title = namesakes[table.Names.Name].Count() > 1 ? table.Listed : table.Names.Name
-               select new EventTable(title, table.Published.Row?.Fields, table.Published.Key),
+               select new EventTable(title, table.Published.Row?.Fields, table.Published.Key)
+               {
+                   Enums = EnumsOf(table, survey.Selection),
+               },
         ];
+    }
+
+    /// <summary>
+    /// The definition has the names of enums, and those in arrays. Otherwise a field's schema lists its labels.
+    /// </summary>
+    private static Dictionary<string, EventEnum> EnumsOf(SurveyedTable table, TableSelection selection)
+    {
+        var definition = table.Published.WithoutOutline().Creation?.Table;
+        var labels = (definition?.Labels ?? []).ToLookup(label => label.Type, label => label.Text);
+        var enums = new Dictionary<string, EventEnum>();
+        foreach (var field in (table.Published.Row?.Fields ?? []).Where(it => !selection.Masks(table.Listed, it.Name)))
+        {
+            var type = definition?.Find(field.Name)?.Type.TrimEnd('[', ']') ?? "";
+            if (labels.Contains(type))
+                enums[field.Name] = new(SqlNames.Split(type)[^1], [.. labels[type]]);
+            else if (SchemaTypes.LabelsOf(field.Schema) is { } listed)
+                enums[field.Name] = new($"{table.Names.Name} {field.Name}", [.. listed]);
+        }
+        return enums;
     }
 }

@@ -26,6 +26,12 @@ public static class SchemaTypes
     /// <summary>The length that <see cref="VectorOf"/> has given a schema; null for any other schema.</summary>
     public static int? DimensionsOf(Schema schema) => Number(schema, Dimensions);
 
+    /// <summary>Debezium lists an enum's labels with commas between them, and for MySQL escapes those within.
+    /// </summary>
+    public static IEnumerable<string>? LabelsOf(Schema schema) => schema.Name == Data + "Enum"
+        && Parameter(schema, "allowed") is [_, ..] allowed
+        ? allowed.Replace(@"\,", "\0").Split(',').Select(label => label.Replace('\0', ',')).Distinct() : null;
+
     extension(Schema schema)
     {
         /// <summary>The schema's logical type, which is resolved once for each schema object.</summary>

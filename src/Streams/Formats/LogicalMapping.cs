@@ -28,7 +28,7 @@ internal static class LogicalMapping
         { Kind: LogicalKind.ZonedTime or LogicalKind.Bits } => SqlType.Text,
         { Kind: LogicalKind.Uuid } => SqlType.Uuid,
         { Kind: LogicalKind.Json } => SqlType.Json,
-        _ when LabelsOf(schema) is { } labels => SqlType.Enum(labels),
+        _ when SchemaTypes.LabelsOf(schema) is { } labels => SqlType.Enum(labels),
         _ when schema.Items is { } items => SqlType.ArrayOf(TypeOf(items)),
         _ when schema.Values is { } values => SqlType.MapOf(TypeOf(values)),
         _ when schema.Fields is { } fields => fields.Count > 0 ? SqlType.StructOf(FieldsOf(schema)) : SqlType.Json,
@@ -87,12 +87,6 @@ internal static class LogicalMapping
 
     /// <param name="name">A type of the package io.debezium.time.</param>
     public static Schema Time(Schema physical, string name) => physical.Named($"io.debezium.time.{name}");
-
-    /// <summary>Debezium lists an enum's labels with commas between them, and for MySQL escapes those within.
-    /// </summary>
-    private static IEnumerable<string>? LabelsOf(Schema schema) => schema.Name == "io.debezium.data.Enum"
-        && schema.Parameters?.FirstOrDefault(it => it.Key == "allowed").Value is [_, ..] allowed
-        ? allowed.Replace(@"\,", "\0").Split(',').Select(label => label.Replace('\0', ',')).Distinct() : null;
 
     private static Schema SchemaOf(SqlType type, string name) => (type.Kind switch
     {

@@ -60,6 +60,9 @@ public sealed record SqlHost(Func<string?, ClientSettings> ClientOf, string Dire
     /// <summary>Null in a program without connectors, whose sources keep their last rows.</summary>
     internal FeedSource? Feed { get; init; }
 
+    /// <summary>Writes the C# classes of an object's relations; null refuses that export.</summary>
+    internal Func<string, IEnumerable<Relation>, string>? WriteClasses { get; init; }
+
     internal Predict? Model => Models is null ? null : Models.Predict;
 
     /// <summary>A statement may keep a quarter of a view's memory, since there can be many.</summary>

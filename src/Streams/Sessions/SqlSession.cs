@@ -137,6 +137,8 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
                 RefreshStatement it => await new ControlStatements(_session).RefreshAsync(it, catalog, cancellation),
                 PauseStatement it => await new ControlStatements(_session).PauseAsync(it, cancellation),
                 FlushStatement => await new ControlStatements(_session).FlushAsync(catalog, cancellation),
+                ExportView { IsCSharp: true } it =>
+                    await new ClassExports(_session).ExportAsync(it, catalog, cancellation),
                 ExportView it => await new FlinkStatements(_session).ExportAsync(it, catalog, cancellation),
                 AlterView it when AcceptStatements.IsOne(it) =>
                     await new AcceptStatements(_session).AlterAsync(it, cancellation),

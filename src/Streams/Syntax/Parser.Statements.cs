@@ -67,6 +67,8 @@ public sealed partial class Parser
         if (Accept("export"))
         {
             var name = ParseObjectName();
+            if (Accept("as", "csharp"))
+                return new ExportView(name, []) { IsCSharp = true };
             Expect("as", "flink", "sql");
             return new ExportView(name, ParseWith());
         }

@@ -92,7 +92,11 @@ public sealed record AlterView(Name Name, IReadOnlyList<Option> Options) : State
 /// <summary>PAUSE or RESUME.</summary>
 public sealed record PauseStatement(Name Name, bool Pauses) : Statement;
 
-public sealed record ExportView(Name Name, IReadOnlyList<Option> Options) : Statement;
+public sealed record ExportView(Name Name, IReadOnlyList<Option> Options) : Statement
+{
+    /// <summary>Whether it asks for classes, and not for Flink's script.</summary>
+    public bool IsCSharp { get; init; }
+}
 
 public sealed record SelectStatement(Query Query) : Statement;
 

@@ -62,7 +62,7 @@ internal static partial class TypeGenerator
     }
 
     /// <summary>The library puts a name between quotation marks as it is, where it could end the literal.</summary>
-    private static string Escaped(string column) => string.Concat(
+    public static string Escaped(string column) => string.Concat(
         column.Select(c => char.IsLetterOrDigit(c) || c is '_' or ' ' or '-' ? $"{c}" : $@"\u{(int)c:x4}"));
 
     private static bool IsArrayOrText(JsonSchema schema) =>

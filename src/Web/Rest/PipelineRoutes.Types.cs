@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Millrace.Base.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Status;
 using Millrace.Pipelines.Types;
@@ -18,8 +19,11 @@ internal static partial class PipelineRoutes
         var aborted = request.HttpContext.RequestAborted;
         var pipeline = new PipelineStates(connectors).Of(name);
         var tables = await EventTypes.TablesAsync(connectors, pipeline, request.Query["table"], aborted);
+        var defaults = connectors.Plugins.Context.Compatibility.OfObject(
+            connectors.Properties(name)?.GetValueOrDefault(Compatibility.Setting));
         var text = language switch
         {
+            EventTypes.CSharp when defaults.GeneratesRichClasses => EventClasses.Of(name, tables),
             EventTypes.CSharp => await TypeGenerator.CSharpAsync(name, tables, aborted),
             EventTypes.TypeScript => await TypeGenerator.TypeScriptAsync(tables, aborted),
             _ => EventSchemas.DocumentOf(tables).ToString(),

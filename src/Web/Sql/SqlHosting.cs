@@ -97,6 +97,7 @@ public sealed class SqlHosting(
                     Captures = Captures,
                     ReadSecret = new SqlSecrets(settings.Providers).Find,
                     Feed = Captures.FeedAsync,
+                    WriteClasses = EventCode.RowClasses.Of,
                 }));
             }
         }

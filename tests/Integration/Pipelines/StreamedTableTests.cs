@@ -62,7 +62,7 @@ public sealed partial class StreamedTableTests(PipelineServers servers) : IClass
         note,
     };
 
-    private static string Read(string bootstrap, string topic) =>
+    internal static string Read(string bootstrap, string topic) =>
         string.Join('\n', TopicReader.Read(bootstrap, [topic]).Select(Comparable));
 
     private static string Comparable(TopicRecord record)

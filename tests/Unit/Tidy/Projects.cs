@@ -25,6 +25,7 @@ public sealed class Projects
         ["Schemas"] = (["Credentials", "Protocol"], ["protobuf-net.Reflection"]),
         ["Registry"] = (["Client", "Schemas"], []),
         ["Testing.Registry"] = (["Registry", "Testing"], ["protobuf-net.Reflection"]),
+        ["Testing.Sql"] = (["Streams", "Testing.Registry"], ["NodaTime", "SQLitePCLRaw.bundle_e_sqlite3"]),
         ["Connect"] = (["Client", "Schemas", "Protocol"], []),
         ["Connect.Postgres"] = (["Pipelines", "Connect", "ObjectStores"], ["Npgsql", "SQLitePCLRaw.bundle_e_sqlite3"]),
         ["Connect.Jdbc"] =
@@ -68,7 +69,7 @@ public sealed class Projects
                 "Microsoft.Extensions.Hosting.Systemd", "Microsoft.IdentityModel.JsonWebTokens", "Spectre.Console",
                 "System.CommandLine", "YamlDotNet",
             ]),
-        ["Testing"] = (["Broker"], [.. ProtocolPackages, .. CredentialPackages]),
+        ["Testing"] = (["Broker", "Schemas"], [.. ProtocolPackages, .. CredentialPackages]),
     };
 
     public static TheoryData<string> Rooms =>

@@ -3,10 +3,16 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Commands.Sql;
 
-/// <summary><c>millrace sql export</c>: prints a view as a script for Flink's SQL client.</summary>
+/// <summary><c>millrace sql export</c>: prints a view as a script for Flink's SQL client, or as C#.</summary>
 internal static class SqlExportCommand
 {
     private static readonly Argument<string> View = new("view") { Description = "A materialized view." };
+
+    private static readonly Option<bool> Classes = new("--csharp")
+    {
+        Description = "Print C# classes for the rows instead. They can also be those of any other view, a table, "
+            + "a stream or a whole source.",
+    };
 
     private static readonly Option<string?> Brokers = new("--flink-bootstrap")
     {
@@ -33,10 +39,12 @@ internal static class SqlExportCommand
 
     public static Command Create()
     {
-        var command = new DocumentedCommand("export", "Print a script that computes a view on Apache Flink.",
-            "millrace sql export spent", "millrace sql export spent --topic spent.check --bounded")
+        var command = new DocumentedCommand("export",
+            "Print a script that computes a view on Apache Flink, or C# classes for its rows.",
+            "millrace sql export spent", "millrace sql export spent --topic spent.check --bounded",
+            "millrace sql export spent --csharp")
         {
-            View, Brokers, Registry, Topic, Bounded,
+            View, Brokers, Registry, Topic, Bounded, Classes,
         };
         SqlServerConnection.AddTo(command);
         command.SetAction((arguments, _) => SqlCommand.RunAsync(arguments, async sql =>
@@ -48,8 +56,9 @@ internal static class SqlExportCommand
                 ("bounded", arguments.GetValue(Bounded) ? "true" : "false"),
             }.Where(it => it.Value is not null)
                 .Select(it => $"{it.Name} = '{it.Value!.Replace("'", "''", StringComparison.Ordinal)}'");
-            await foreach (var row in sql.RowsAsync($"EXPORT VIEW {SqlType.Quote(arguments.GetValue(View)!)} "
-                + $"AS FLINK SQL WITH ({string.Join(", ", options)})"))
+            var form = arguments.GetValue(Classes) ? "CSHARP" : $"FLINK SQL WITH ({string.Join(", ", options)})";
+            var name = SqlType.Quote(arguments.GetValue(View)!);
+            await foreach (var row in sql.RowsAsync($"EXPORT VIEW {name} AS {form}"))
                 Console.WriteLine(row[0]);
             return ExitCode.Success;
         }));
