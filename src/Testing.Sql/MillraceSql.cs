@@ -1,5 +1,6 @@
 using Millrace.Base.Config;
 using Millrace.Client;
+using Millrace.Streams.Formats;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
 using Millrace.Streams.Syntax;
@@ -14,7 +15,7 @@ namespace Millrace.Testing.Sql;
 public sealed class MillraceSql : IAsyncDisposable
 {
     private readonly DirectoryInfo _state = Directory.CreateTempSubdirectory("millrace-testing-");
-    private readonly HashSet<string> _enums = [];
+    private readonly HashSet<string> _enums = [], _schemas = ["public"];
     private readonly SqlEngine _engine;
     private readonly Action<string> _log;
 
@@ -46,8 +47,9 @@ public sealed class MillraceSql : IAsyncDisposable
         }
         var (schema, topic) = (SqlType.Quote(table.Topic.Names.Schema), table.Topic);
         var columns = table.Row.Columns.Select(column => $"{SqlType.Quote(column.Name)} {column.Type.SqlName}");
+        if (_schemas.Add(topic.Names.Schema))
+            await RunAsync($"CREATE SCHEMA IF NOT EXISTS {schema}");
         await RunAsync($"""
-            CREATE SCHEMA IF NOT EXISTS {schema};
             CREATE TABLE {schema}.{SqlType.Quote(topic.Names.Table)}
               ({Listed(columns)}, PRIMARY KEY ({Listed(topic.Key.Select(SqlType.Quote))}))
               WITH (topic = {SqlText.Quote(topic.Name)}, format = 'debezium-json', decimal_handling = 'string',
@@ -91,7 +93,7 @@ public sealed class MillraceSql : IAsyncDisposable
                 if (statement is SubscribeStatement)
                     throw SqlException.Unsupported("a subscription in a test", statement.At, "Consume the topic.");
                 var result = await session.ExecuteAsync(statement, [], CancellationToken.None);
-                var encoder = new Streams.Formats.RowEncoder(result.Columns ?? []);
+                var encoder = new RowEncoder(result.Columns ?? []);
                 await foreach (var row in result.Batches.SelectMany(batch => batch.Rows))
                     take(encoder.Encode(row).ToArray());
             }

@@ -1,9 +1,12 @@
 using System.Collections;
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Json;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Testing;
@@ -21,8 +24,8 @@ internal sealed partial record ColumnType(string SqlName, Schema Schema, Func<ob
         Scalar<short>("smallint", Schema.Int16, number => Value.Of(number)),
         Scalar<int>("integer", Schema.Int32, number => Value.Of(number)),
         Scalar<long>("bigint", Schema.Int64, Value.Of),
-        Scalar<float>("real", Schema.Float, Value.OfFloat),
-        Scalar<double>("double precision", Schema.Double, Value.OfDouble),
+        Scalar<float>("real", Schema.Float, number => Float(number)),
+        Scalar<double>("double precision", Schema.Double, number => Float(number)),
         Scalar<string>("text", Schema.String, Value.Of),
         Scalar<byte[]>("bytea", Schema.Bytes, bytes => Value.OfBytes(bytes)),
         Scalar<Guid>("uuid", Schema.String, id => Value.Of($"{id}")),
@@ -95,6 +98,13 @@ internal sealed partial record ColumnType(string SqlName, Schema Schema, Func<ob
         new(typeof(T), new(name, schema, value => convert((T)value)));
 
     private static Schema TimeSchema(string name) => Schema.Int64.Named($"io.debezium.time.{name}");
+
+    private static Value Float(IFormattable number)
+    {
+        var json = new JsonOutput();
+        JavaNumber.Write(Encoding.ASCII.GetBytes(number.ToString("R", CultureInfo.InvariantCulture)), json);
+        return Value.OfJson(json.ToArray());
+    }
 
     private static long Micros(long ticks) => ticks / TimeSpan.TicksPerMicrosecond;
 

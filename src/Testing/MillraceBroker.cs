@@ -96,7 +96,13 @@ public sealed class MillraceBroker : IAsyncDisposable
     public async Task<StreamedTable<TRow>> CreateTableAsync<TRow>(string topic, params string[] key)
         where TRow : notnull
     {
-        var table = new StreamedTable<TRow>(new TableTopic(this, _options.Time, topic, key));
+        const string DefaultSuffix = "_events"; // A stream without a name has its database's, followed by this.
+        var stream = topic.Split('.')[0];
+        var table = new StreamedTable<TRow>(new TableTopic(this, _options.Time, topic, key)
+        {
+            Database = stream.EndsWith(DefaultSuffix, StringComparison.Ordinal)
+                ? stream[..^DefaultSuffix.Length] : stream,
+        });
         await CreateTopicAsync(topic);
         return table;
     }

@@ -33,6 +33,9 @@ internal sealed class TableTopic
 
     public (string Stream, string Schema, string Table) Names { get; }
 
+    /// <summary>The database's name, which is also its capture's.</summary>
+    public string Database { get => field ?? Names.Stream; init; }
+
     public IReadOnlyList<string> Key { get; }
 
     public Dictionary<string, string> Headers { get; } = [];
@@ -67,10 +70,10 @@ internal sealed class TableTopic
     {
         ["version"] = typeof(StreamedTable).Assembly.GetName().Version?.ToString(3),
         ["connector"] = "postgresql",
-        ["name"] = Names.Stream,
+        ["name"] = Database,
         ["ts_ms"] = nowMs,
         ["snapshot"] = operation == Copied ? "true" : null,
-        ["db"] = Names.Stream,
+        ["db"] = Database,
         ["sequence"] = $"[\"{_position - 1}\",\"{_position}\"]",
         ["ts_us"] = nowMs * 1000,
         ["ts_ns"] = nowMs * 1_000_000,

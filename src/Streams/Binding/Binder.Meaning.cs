@@ -98,6 +98,8 @@ public sealed partial class Binder
             NoteText(value);
         if (to.Kind == TypeKind.Json)
             value = Functions.IgnoringJsonForm(value);
+        if (to.IsAddress && value.Type.IsAddress)
+            return value;
         if (value.Type == to)
             value = value.As(to);
         if (value.Type.Leaf.Collation is not { Provider: CollationProvider.OtherType } other)

@@ -151,7 +151,7 @@ public sealed partial class Binder
         if (value.Type.Kind == TypeKind.Struct && term.Type?.Name == "record")
             return value;
         var type = Resolve(term.Type!);
-        if (term.Text == "cast" && (Functions.RangeCast(value, type) ?? Functions.AddressCast(value, type)) is { } read)
+        if (term.Text == "cast" && (Functions.RangeCast(value, type) ?? Functions.InetText(value, type)) is { } read)
             return read;
         value = OperandOfCast(value, type);
 

@@ -8,6 +8,10 @@ public static class Coercions
     /// <summary>Converts as CAST does. A string literal is parsed at once, so that its error has a place.</summary>
     public static Expr Cast(this Expr value, SqlType to)
     {
+        if (value.Type == to && Functions.Rewrites(value.Type, to))
+            return Collations.Labeled(
+                Expr.Call($"to_{to.OtherName}", to, [value], Functions.Strict(Functions.Normalizer(value.Type, to))),
+                to.Leaf.Collation);
         if (value.Type == to)
             return to.Leaf.Collation is { Origin: > CollationOrigin.Database } own
                 ? Collations.Labeled(value, own) : value;
@@ -24,8 +28,9 @@ public static class Coercions
         if (value.Type.Kind == TypeKind.Text && (to.IsTimestamp || to.Kind == TypeKind.Date)
             && Meaning.Current.IsReleased && convert is var parse)
             convert = text => Datum.Of(Times.Checked(parse(text).Long));
-        if (value.Type.Kind == TypeKind.Unknown && to.IsAddress && convert is var read)
-            convert = text => Functions.AddressText(read(text), to);
+        if (Functions.Rewrites(value.Type, to)
+            && (convert, Functions.Normalizer(value.Type, to)) is var (read, rewrite))
+            convert = text => rewrite(read(text));
         return value.Kind == ExprKind.Literal && value.Type.Kind == TypeKind.Unknown
             ? Expr.Literal(value.Value.IsNull ? default : convert(value.Value), to)
             : Expr.Call("cast", to, [value], Functions.Strict(convert));
@@ -107,6 +112,8 @@ public static class Coercions
 
         SqlType Wider(SqlType a, SqlType b)
         {
+            if (a == b && a.IsAddress && b is { IsAddress: true, OtherName: Network.Inet })
+                return b;
             if (b.Kind == TypeKind.Unknown || a == b)
                 return a;
             if (a.Kind == TypeKind.Unknown)
@@ -138,7 +145,8 @@ public static class Coercions
 
     /// <summary>Casts only if that changes how the value is held, so that a column stays a column in a join key.
     /// </summary>
-    internal static Expr Widen(this Expr value, SqlType to) => value.Type.Plain == to.Plain
+    internal static Expr Widen(this Expr value, SqlType to) =>
+        (value.Type.Plain == to.Plain && !Functions.Rewrites(value.Type, to))
         || (value.Type.IsInteger && to.IsInteger)
         || (value.Type.IsTimestamp && to.IsTimestamp && Meaning.Current.Zone().IsUtc) ? value : value.Cast(to);
 }

@@ -43,7 +43,7 @@ internal static partial class Collations
         var type = SharedType(values);
 
         // Another type's equal values have equal texts, if the source has written both.
-        if (type.Leaf.Collation is { Provider: CollationProvider.OtherType } && !AreAddresses(values)
+        if (type.Leaf.Collation is { Provider: CollationProvider.OtherType } && !Functions.HaveUniqueTexts(values)
             && Array.Exists(values, it => IsConstant(it) || it.Type.Leaf.Collation != type.Leaf.Collation))
             NoteOtherType(type);
         if (ForEachText(type, FoldOf) is not { } fold)
@@ -112,10 +112,6 @@ internal static partial class Collations
         Meaning.Current.Note(SqlFinding.CollationDiffers,
             $"its collation {collation} {ignored}, and here bytes are compared. Use {advice}, and {ByBytes}");
     }
-
-    /// <summary>Whether all values have one network type, whose equal values have equal texts.</summary>
-    public static bool AreAddresses(Expr[] values) =>
-        Array.TrueForAll(values, it => it.Type.IsAddress && it.Type.OtherName == values[0].Type.OtherName);
 
     /// <summary>Notes an operation on a value that is text only here.</summary>
     public static void NoteOtherType(SqlType type)

@@ -59,6 +59,8 @@ public static partial class Functions
     private static string TypeName(SqlType type) => type switch
     {
         { Kind: TypeKind.Array } => $"{TypeName(LeafType(type))}[]",
+        { Declared: { Schema: "" or "pg_catalog" or "public" } own } => QuotedName(own.Name),
+        { Declared: { } own } => $"{QuotedName(own.Schema)}.{QuotedName(own.Name)}",
         { IsPadded: true } => "character",
         { Kind: TypeKind.Text, Precision: not null } => "character varying",
         _ => $"{type.Plain}",
@@ -201,7 +203,7 @@ public static partial class Functions
         if (type.IsPadded)
             return Any(value.Cast(SqlType.Text), array.Cast(SqlType.ArrayOf(type)).Cast(SqlType.ArrayOf(SqlType.Text)));
         Expr[] operands = [value.Widen(type), array.Cast(SqlType.ArrayOf(type))];
-        if (!Collations.AreAddresses(operands))
+        if (!HaveUniqueTexts(operands))
             Collations.NoteOtherType(type);
         var keys = Array.ConvertAll(operands, it => Collations.Equatable(Collations.ComparedAs(it, type))[0]);
         return Expr.Call("any", SqlType.Boolean, keys,
@@ -235,7 +237,8 @@ public static partial class Functions
     };
 
     private static Expr Extreme(string name, Expr[] args, SqlType type) =>
-        Collations.SortKeyOf(Expr.Column(0, type, "")) is { } key
+        (type is { Kind: TypeKind.Text, IsAddress: true } ? AddressSortKey(Expr.Column(0, type, ""))
+            : Collations.SortKeyOf(Expr.Column(0, type, ""))) is { } key
             ? Expr.Call($"{name}_{key.Name}", type, args, all => Extreme(name, all, OfValue(key.Compile())))
             : Expr.Call(name, type, args,
                 all => Extreme(name, all, type.Labels is null ? value => value : Enums.Positions(type)));

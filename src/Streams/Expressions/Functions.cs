@@ -36,7 +36,9 @@ public static partial class Functions
     {
         if ((TreeCall(name, args) ?? RangeCall(name, args) ?? NetworkCall(name, args)) is { } ofOtherType)
             return ofOtherType;
-        foreach (var arg in Table.Contains(name) ? args : [])
+        var comparesElements = name is "@>" or "<@" or "&&" && Array.Exists(args, IsArray)
+            && HaveUniqueTexts(Array.FindAll(args, arg => arg.Type.Kind != TypeKind.Unknown));
+        foreach (var arg in Table.Contains(name) && !comparesElements ? args : [])
             Collations.NoteOtherType(arg.Type);
         var special = CitextCall(name, args) ?? ArrayCall(name, args) ?? Generic(name, args) ?? QuotingCall(name, args)
             ?? JsonCall(name, args) ?? TimeCall(name, args) ?? WrittenJsonCall(name, args);

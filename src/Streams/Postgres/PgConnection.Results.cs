@@ -118,7 +118,7 @@ public sealed partial class PgConnection
     private PgType[] TypesOf(IReadOnlyList<Column> columns)
     {
         var types = Types;
-        return [.. columns.Select(column => types.OfResult(column.Type))];
+        return [.. columns.Select(column => types.OfValue(column.Type))];
     }
 
     private async Task ReturnAsync(Portal portal, Statement statement, long maxRows)

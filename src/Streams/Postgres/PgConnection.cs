@@ -228,7 +228,7 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
         {
             Description = description,
             ParameterTypes =
-                [.. description.Parameters.Select((type, i) => declared.ElementAtOrDefault(i) ?? Types.Of(type))],
+                [.. description.Parameters.Select((type, i) => declared.ElementAtOrDefault(i) ?? Types.OfValue(type))],
             ColumnTypes = description.Columns is { } columns ? TypesOf(columns) : null,
         };
         if (name != "" && (_statements.Count >= MaxStatements || _statements.Values.Append(prepared)

@@ -61,7 +61,7 @@ internal sealed class PgTypes
     public PgType? OfParameter(int oid) => oid is 0 or PgType.UnknownOid ? null : Find(oid)
         ?? throw SqlException.Unsupported($"the parameter type with OID {(uint)oid}", hint: "Send the value as text.");
 
-    /// <summary>The type of a relation's column or of a parameter.</summary>
+    /// <summary>The type of a relation's column.</summary>
     public PgType Of(SqlType type)
     {
         if (type is { Kind: TypeKind.Array, Element: { } element } && Declared(element) is { } ofElement)
@@ -69,8 +69,8 @@ internal sealed class PgTypes
         return Declared(type) ?? PgType.Of(type);
     }
 
-    /// <summary>As in PostgreSQL, a result has a domain's base type.</summary>
-    public PgType OfResult(SqlType type) => Of(type).Underlying;
+    /// <summary>As in PostgreSQL, a result or an inferred parameter has a domain's base type.</summary>
+    public PgType OfValue(SqlType type) => Of(type).Underlying;
 
     /// <summary>The OID of the relation that a result's column comes from; 0 if there is none.</summary>
     public int OidOf(ColumnOrigin? origin) => origin is null ? 0 : _relationOids.GetOrAdd(

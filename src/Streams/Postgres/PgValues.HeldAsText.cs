@@ -76,7 +76,7 @@ internal static partial class PgValues
         { Kind: 'r', Base.Type: var subtype } => SqlRange.Parse(value, subtype.In(zone)).Format(subtype),
         { Kind: 'm', Base: { } range } => Datum.Of(
             RangePattern().Replace(value.Text, each => Normalized(Datum.Of(each.Value), range, zone).Text)),
-        { Type: { IsAddress: true } type } => Functions.AddressText(value, type),
+        { Type: { IsAddress: true } type } => Functions.Normalizer(SqlType.Text, type)(value),
         _ => value,
     };
 

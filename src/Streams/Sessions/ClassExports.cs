@@ -23,6 +23,7 @@ internal sealed class ClassExports(SessionContext session)
             {
                 Hint = "Name a view, a table, a stream, or a source that has tables.",
             };
-        return ShowStatements.TextRows("EXPORT", statement, [[write(name, relations)]]);
+        return ShowStatements.TextRows(
+            "EXPORT", statement, write(name, relations).Split('\n').Select(line => new[] { line }));
     }
 }

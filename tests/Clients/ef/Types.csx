@@ -22,8 +22,8 @@ var net = IPNetwork.Parse("10.0.0.0/8");
 var mac = PhysicalAddress.Parse("08-00-2B-01-02-03");
 Expression<Func<Thing, bool>>[] conditions =
 [
-    it => it.State == state, it => it.State == State.Done, it => it.State > state, it => it.Final == state,
-    it => states.Contains(it.State), it => it.States.Contains(state), it => it.States.Contains(it.Final),
+    it => it.State == state, it => it.State == State.Done, it => it.State > state,
+    it => states.Contains(it.State), it => it.States.Contains(state), it => it.States.Contains(it.State),
     it => it.States.Any(each => states.Contains(each)), it => it.State.ToString().StartsWith("pa"),
     it => it.Name == name, it => it.Name == "BOB", it => names.Contains(it.Name), it => it.Name.StartsWith(name),
     it => it.Name.Contains("N"), it => it.Email == email, it => it.Names.Contains("c"),
@@ -43,7 +43,7 @@ Show(things.OrderBy(it => it.Id));
 Show(things.OrderBy(it => it.Address).Select(it => it.Address));
 Show(things.OrderBy(it => it.Days).Select(it => it.Days.Intersect(days)));
 Show(things.OrderBy(it => it.Name).ThenBy(it => it.Id).Select(it => it.Id > 1 ? it.State : state));
-Show(things.GroupBy(it => it.State).OrderBy(it => it.Key).Select(it => new { it.Key, Last = it.Max(x => x.Final) }));
+Show(things.GroupBy(it => it.State).OrderBy(it => it.Key).Select(it => new { it.Key, Last = it.Max(x => x.State) }));
 Show(things.OrderBy(it => it.Id).Select(it => it.Items.Sum(item => item.Count)));
 Show(things.SelectMany(it => it.States).OrderBy(it => it));
 Show(shop.Set<ByState>().Where(it => it.State >= state).OrderBy(it => it.State));

@@ -74,27 +74,28 @@ public sealed class TypedTableTests(PipelineServers servers) : IClassFixture<Pip
         var builder = new NpgsqlDataSourceBuilder(postgres.ConnectionString(source.Name));
         builder.MapEnum<State>("state");
         await using var database = builder.Build();
+        var (stream, topic) = ($"{source.Name}_events", $"{source.Name}_events.public.orders");
         await ApplyAsync(database, Changes[0]);
-        await server.RunAsync(0, "stream", source.Url, "--name", "shop");
+        await server.RunAsync(0, "stream", source.Url);
         foreach (var change in Changes[1..])
             await ApplyAsync(database, change);
-        await server.RunAsync(0, "pipeline", "wait", "shop");
+        await server.RunAsync(0, "pipeline", "wait", stream);
         await using var sql = await SqlOverPort.OpenAsync(sqlPort);
         await sql.RunAsync($"CREATE SOURCE db FROM '{source.Url}' FOR TABLES (orders); {View}; FLUSH");
-        var classes = Compile(await server.RunAsync(0, "pipeline", "types", "shop", "--language", "csharp"),
+        var classes = Compile(await server.RunAsync(0, "pipeline", "types", stream, "--language", "csharp"),
             await ChildProcess.Run("", MillraceServer.Program, "sql", "export", "db", "--csharp",
                 "--sql", $"127.0.0.1:{sqlPort}"));
 
         // A class of the user's has the rows that Npgsql has written, and a generated one those that it has read.
         var written = Changes.Select(change => (change.Operation, (object)change.Row)).ToList();
-        await CompareEventsAsync<Order>(server, "orders", written);
-        await CompareEventsAsync<Order>(server, "audited", written);
-        var generated = TopicReader.Read(server.Bootstrap, ["shop.public.orders"]).Where(it => it.Value is not null)
-            .Select(record => (dynamic)JsonSerializer.Deserialize(record.Value!, Class("ShopEvents.OrdersEvent"))!)
+        await CompareEventsAsync<Order>(server, topic, written);
+        await CompareEventsAsync<Order>(server, $"{stream}.public.audited", written);
+        var generated = TopicReader.Read(server.Bootstrap, [topic]).Where(it => it.Value is not null)
+            .Select(record => (dynamic)JsonSerializer.Deserialize(record.Value!, Class("OrdersEvent"))!)
             .Select(change => (((string)change.Op)[0], (object)(change.After ?? change.Before))).ToList();
         await (Task)typeof(TypedTableTests).GetMethod(nameof(CompareEventsAsync), BindingFlags.NonPublic
-            | BindingFlags.Static)!.MakeGenericMethod(Class("ShopEvents.OrdersRow"))
-            .Invoke(null, [server, "orders", generated])!;
+            | BindingFlags.Static)!.MakeGenericMethod(Class("Events.OrdersRow"))
+            .Invoke(null, [server, topic, generated])!;
         dynamic first = generated[0].Item2;
         Assert.Equal<object>([First.Rate, First.Due, First.Wait, "InTransit"],
             [first.Rate, first.Due, first.Wait, Enum.GetName(first.State)]);
@@ -105,7 +106,8 @@ public sealed class TypedTableTests(PipelineServers servers) : IClassFixture<Pip
         Assert.Equal(expected, exported.Select(TextOf).Order());
         Assert.Equal(expected, (await ViewInTestAsync()).Select(TextOf).Order());
 
-        Type Class(string name) => classes.GetType(name, throwOnError: true)!;
+        Type Class(string name) =>
+            classes.GetTypes().Single(it => it.FullName!.EndsWith(name, StringComparison.Ordinal));
     }
 
     [Theory]
@@ -151,13 +153,12 @@ public sealed class TypedTableTests(PipelineServers servers) : IClassFixture<Pip
     }
 
     private static async Task CompareEventsAsync<TRow>(
-        MillraceServer server, string name, IEnumerable<(char, object)> changes)
+        MillraceServer server, string topic, IEnumerable<(char, object)> changes)
         where TRow : notnull
     {
-        var topic = $"shop.public.{name}";
         await using var broker = await MillraceBroker.StartAsync();
         var table = await broker.CreateTableAsync<TRow>(topic, "id");
-        table.HasFullReplicaIdentity = name == "audited";
+        table.HasFullReplicaIdentity = topic.EndsWith("audited", StringComparison.Ordinal);
         foreach (var (operation, row) in changes)
             await PublishAsync(table, operation, (TRow)row);
         Assert.Equal(StreamedTableTests.Read(server.Bootstrap, topic),

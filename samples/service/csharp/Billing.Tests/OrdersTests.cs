@@ -8,12 +8,12 @@ public sealed class OrdersTests : IAsyncLifetime
 {
     private readonly Payments _payments = new();
     private MillraceBroker _broker = null!;
-    private StreamedTable _orders = null!;
+    private StreamedTable<OrdersRow> _orders = null!;
 
     public async ValueTask InitializeAsync()
     {
         _broker = await MillraceBroker.StartAsync();
-        _orders = await _broker.CreateTableAsync(Orders.Topic, "id");
+        _orders = await _broker.CreateTableAsync<OrdersRow>(Orders.Topic, "id");
     }
 
     public ValueTask DisposeAsync() => _broker.DisposeAsync();

@@ -41,9 +41,17 @@ public sealed class SourceTypeTests(TypedShop shop) : IClassFixture<TypedShop>
             {
                 foreach (var i in Enumerable.Range(0, reader.FieldCount).Where(i => !reader.IsDBNull(i)))
                 {
-                    var type = reader.GetPostgresType(i).FullName;
-                    await using var find = source.CreateCommand(
-                        $"SELECT $1, (SELECT count(*) FROM {table} WHERE {reader.GetName(i)} = $1)");
+                    var type = $"{reader.GetPostgresType(i).Namespace}.{reader.GetPostgresType(i).InternalName}";
+
+                    // PostgreSQL has no operators for these domains, of which Npgsql names the base types.
+                    var column = reader.GetName(i) switch
+                    {
+                        "quantities" => "quantities::int[]",
+                        "final" => "final::state",
+                        var name => name,
+                    };
+                    await using var find =
+                        source.CreateCommand($"SELECT $1, (SELECT count(*) FROM {table} WHERE {column} = $1)");
                     find.Parameters.Add(new NpgsqlParameter { Value = reader.GetValue(i), DataTypeName = type });
                     find.AllResultTypesAreUnknown = true;
                     await using var found = await find.ExecuteReaderAsync(Token);
@@ -62,8 +70,8 @@ public sealed class SourceTypeTests(TypedShop shop) : IClassFixture<TypedShop>
 
         static async Task<List<string>> DescribeAsync(string server)
         {
-            await using var connection = new NpgsqlConnection(server);
-            await connection.OpenAsync(Token);
+            await using var source = NpgsqlDataSource.Create(server);
+            await using var connection = await source.OpenConnectionAsync(Token);
             await using var command = new NpgsqlCommand("""
                 SELECT id FROM things WHERE state = @a AND plan = ANY (@b) AND name = @c AND days && @d
                     AND address <<= @e AND mac = @f AND few = @g AND states @> @h AND days = @i AND address = @j
@@ -91,8 +99,8 @@ public sealed class SourceTypeTests(TypedShop shop) : IClassFixture<TypedShop>
 
         async Task<string> CopyAsync(string server)
         {
-            await using var connection = new NpgsqlConnection(server);
-            await connection.OpenAsync(Token);
+            await using var source = NpgsqlDataSource.Create(server);
+            await using var connection = await source.OpenConnectionAsync(Token);
             var statement = $"COPY ({query} ORDER BY id) TO STDOUT (FORMAT binary)";
             using var bytes = new MemoryStream();
             await using (var copy = await connection.BeginRawBinaryCopyAsync(statement, Token))
@@ -131,6 +139,25 @@ public sealed class SourceTypeTests(TypedShop shop) : IClassFixture<TypedShop>
     }
 
     [Fact]
+    public async Task TypesFollowMigrations()
+    {
+        const string Queries = """
+            SELECT * FROM moving \gdesc
+            SELECT * FROM moving ORDER BY shade;
+            SELECT enumlabel FROM pg_enum WHERE enumtypid = 'shade'::regtype ORDER BY enumsortorder;
+            """;
+        await PsqlAsync(shop.PostgresUrl, """
+            CREATE TYPE tone AS ENUM ('light', 'dark');
+            ALTER TABLE moving ADD shade tone, ADD stock quantity[];
+            INSERT INTO moving VALUES (1, 'light', '{1}'), (2, 'dark', '{}');
+            ALTER TYPE tone ADD VALUE 'dim' BEFORE 'dark';
+            ALTER TYPE tone RENAME TO shade;
+            INSERT INTO moving VALUES (3, 'dim', NULL);
+            """);
+        Assert.Equal(await PsqlAsync(shop.PostgresUrl, Queries), await PsqlAsync(shop.Url, $"FLUSH; {Queries}"));
+    }
+
+    [Fact]
     public async Task EarlierDefaultsAndOurOwnClientKeepText()
     {
         await PsqlAsync(shop.Url,
@@ -156,7 +183,10 @@ public sealed class SourceTypeTests(TypedShop shop) : IClassFixture<TypedShop>
             File.Copy(Checkout.File("tests", "Clients", "ef", "Types.csx"), Path.Combine(folder.FullName, "Types.cs"));
             await ChildProcess.Run("", "dotnet", "build", "--disable-build-servers", project);
             Assert.Equal(await QueryAsync(shop.PostgresConnection), await QueryAsync(shop.Connection));
-            Assert.Equal(await ScaffoldAsync(shop.PostgresConnection), await ScaffoldAsync(shop.Connection));
+            var classes = await ScaffoldAsync(shop.PostgresConnection);
+            Assert.Contains("class ByState", classes);
+            Directory.Delete(Path.Combine(folder.FullName, "Model"), recursive: true);
+            Assert.Equal(classes, await ScaffoldAsync(shop.Connection));
 
             Task<string> QueryAsync(string server) =>
                 ChildProcess.Run("", "dotnet", "run", "--no-build", "--project", project, "--", server);
@@ -166,8 +196,11 @@ public sealed class SourceTypeTests(TypedShop shop) : IClassFixture<TypedShop>
                 await ChildProcess.Run("", "dotnet", "tool", "exec", "--yes", "dotnet-ef@11.0.0", "--", "dbcontext",
                     "scaffold", server, "Npgsql.EntityFrameworkCore.PostgreSQL", "--project", project, "--no-build",
                     "--force", "--data-annotations", "--output-dir", "Model", "-t", "by_state", "-t", "things");
-                return await File.ReadAllTextAsync(Path.Combine(folder.FullName, "Model", "ByState.cs"), Token)
-                    + await File.ReadAllTextAsync(Path.Combine(folder.FullName, "Model", "Thing.cs"), Token);
+
+                // A relation's comment names its topic here.
+                var lines = Directory.GetFiles(Path.Combine(folder.FullName, "Model")).Order()
+                    .Where(file => !file.EndsWith("Context.cs", StringComparison.Ordinal)).SelectMany(File.ReadLines);
+                return string.Join('\n', lines.Where(line => !line.StartsWith("///", StringComparison.Ordinal)));
             }
         }
         finally

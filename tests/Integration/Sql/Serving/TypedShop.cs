@@ -32,7 +32,10 @@ public sealed class TypedShop(Servers servers) : IAsyncLifetime
         await servers.Postgres.SqlAsync(Database, ServedShop.Read("types.sql") + View);
         _server = await MillraceServer.Start("--sql", $"127.0.0.1:{Port}", "--compatibility", "0.7");
         await using var sql = await SqlOverPort.OpenAsync(Port);
-        await sql.RunAsync($"CREATE SOURCE typed FROM '{PostgresUrl}' FOR TABLES (things, addresses); {View}; FLUSH");
+        await sql.RunAsync($"""
+            CREATE SOURCE typed FROM '{PostgresUrl}' FOR TABLES (things, addresses, moving); {View};
+            CREATE INDEX ON things (address); CREATE INDEX ON things (mac); CREATE INDEX ON things (days); FLUSH
+            """);
     }
 
     public ValueTask DisposeAsync() => _server?.DisposeAsync() ?? ValueTask.CompletedTask;

@@ -33,4 +33,5 @@ INSERT INTO things (id) VALUES (4);
 CREATE TABLE addresses (address inet PRIMARY KEY);
 INSERT INTO addresses SELECT unnest('{::,::1,::2,::1.2.3.4,::ffff:0:1.2.3.4,1::,1:0:0:2:0:0:0:3,1:0:0:2:0:0:3:4,1:0:2:3:4:5:6:7,
     1::/16,1::1/16,0.0.0.0/0,10.0.0.0/8,10.0.0.0/16,10.1.0.0/8,10.0.0.2,10.0.0.10,9.255.0.0/9,200.1.1.1/1}'::inet[]);
+CREATE TABLE moving (id int PRIMARY KEY);
 CREATE TABLE earlier (id int PRIMARY KEY, state state, name citext, days daterange, address inet, few few);
