@@ -52,8 +52,8 @@ public sealed class MillraceSql : IAsyncDisposable
         await RunAsync($"""
             CREATE TABLE {schema}.{SqlType.Quote(topic.Names.Table)}
               ({Listed(columns)}, PRIMARY KEY ({Listed(topic.Key.Select(SqlType.Quote))}))
-              WITH (topic = {SqlText.Quote(topic.Name)}, format = 'debezium-json', decimal_handling = 'string',
-                transaction_topic = '')
+              WITH (topic = {SqlText.Quote(await table.FeedSqlAsync())}, format = 'debezium-json',
+                decimal_handling = 'string', transaction_topic = '')
             """);
     }
 

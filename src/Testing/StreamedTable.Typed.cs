@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Testing;
 
@@ -17,6 +18,7 @@ public sealed class StreamedTable<TRow>
 
     /// <summary>The present rows, by the JSON of their keys.</summary>
     private readonly Dictionary<string, Struct> _rows = [];
+    private TableTopic? _forSql;
 
     internal StreamedTable(TableTopic topic)
     {
@@ -55,34 +57,65 @@ public sealed class StreamedTable<TRow>
     /// <param name="row">Only its key is used.</param>
     public Task DeleteAsync(TRow row) => PublishAsync(TableTopic.Deleted, row);
 
+    /// <summary>
+    /// Publishes the present rows and all later events in a second topic, whose name it returns. A stream's events nest
+    /// JSON documents, so SQL could not tell a document that is a string from a document's text.
+    /// </summary>
+    internal async Task<string> FeedSqlAsync()
+    {
+        _forSql = await Topic.CreateSiblingAsync("millrace-testing");
+        foreach (var row in _rows.Values)
+            await WriteAsync(_forSql, TableTopic.Copied, null, row);
+        return _forSql.Name;
+    }
+
     private static JsonNode? PayloadOf(Struct? row) => JsonNode.Parse(Value.Of(row).ToJson());
+
+    private static Schema WithDocumentsAsText(Schema schema) => schema switch
+    {
+        { Fields: { } fields } => Schema.Struct(
+            schema.Name!, null, [.. fields.Select(field => field with { Schema = WithDocumentsAsText(field.Schema) })]),
+        { Items: { } items } => Schema.ArrayOf(WithDocumentsAsText(items)),
+        _ => schema.Logical.Kind == LogicalKind.Json ? Schema.String : schema,
+    };
 
     private async Task PublishAsync(string operation, TRow given)
     {
-        var row = Row.RowOf(given);
-        var writer = new PlainEvent([]) { ListsOldFields = HasFullReplicaIdentity };
-        var output = new JsonOutput();
-        writer.WriteKey(_key, KeyOf(row).ToJson(), output);
-        var key = output.ToArray();
-        var id = System.Text.Encoding.UTF8.GetString(key);
+        var row = Row.RowOf(given).Copy();
+        var id = System.Text.Encoding.UTF8.GetString(KeyOf(row));
         var before = operation is TableTopic.Copied or TableTopic.Inserted ? null
             : !HasFullReplicaIdentity ? row
             : _rows.GetValueOrDefault(id) ?? throw new InvalidOperationException(
                 $"Table {Topic.Name} has no row with the key {id}. Copy or insert that row first.");
         var after = operation == TableTopic.Deleted ? null : row;
-        await Topic.PublishAsync(operation, key, PayloadOf(before), PayloadOf(after), envelope =>
-        {
-            output.Clear();
-            writer.Write(_envelope, envelope, key, output);
-            return output.ToArray();
-        });
+        await WriteAsync(Topic, operation, before, after);
+        if (_forSql is not null)
+            await WriteAsync(_forSql, operation, before, after);
         if (after is null)
             _rows.Remove(id);
         else
-            _rows[id] = after.Copy();
+            _rows[id] = after;
     }
 
-    private Value KeyOf(Struct row) => Value.Of(new Struct(_key, _key.Fields!.Select(field => row[field.Name].IsNull
-        ? throw new ArgumentException($"The row has no value for the key's column {field.Name}.", nameof(row))
-        : row[field.Name]).ToArray()));
+    private Task WriteAsync(TableTopic topic, string operation, Struct? before, Struct? after)
+    {
+        var key = KeyOf(after ?? before!);
+        var schema = topic == _forSql ? WithDocumentsAsText(_envelope) : _envelope;
+        return topic.PublishAsync(operation, key, PayloadOf(before), PayloadOf(after), envelope =>
+        {
+            var output = new JsonOutput();
+            new PlainEvent([]) { ListsOldFields = HasFullReplicaIdentity }.Write(schema, envelope, key, output);
+            return output.ToArray();
+        });
+    }
+
+    private byte[] KeyOf(Struct row)
+    {
+        if (Topic.Key.FirstOrDefault(column => row[column].IsNull) is { } missing)
+            throw new ArgumentException($"The row has no value for the key's column {missing}.", nameof(row));
+        var key = Value.Of(new Struct(_key, _key.Fields!.Select(field => row[field.Name]).ToArray()));
+        var output = new JsonOutput();
+        new PlainEvent([]).WriteKey(_key, key.ToJson(), output);
+        return output.ToArray();
+    }
 }

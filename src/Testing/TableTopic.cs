@@ -40,6 +40,14 @@ internal sealed class TableTopic
 
     public Dictionary<string, string> Headers { get; } = [];
 
+    /// <summary>Creates the same table's topic in another stream.</summary>
+    public async Task<TableTopic> CreateSiblingAsync(string stream)
+    {
+        var sibling = new TableTopic(_broker, _time, $"{stream}.{Names.Schema}.{Names.Table}", [.. Key]);
+        await _broker.CreateTopicAsync(sibling.Name);
+        return sibling;
+    }
+
     /// <param name="finish">Turns the envelope's JSON into the record's value.</param>
     public async Task PublishAsync(
         string operation, byte[] key, JsonNode? before, JsonNode? after, Func<byte[], byte[]> finish)

@@ -273,7 +273,8 @@ public sealed partial class PgConnection
     private void WriteRow(
         char message, Datum[] row, Portal source, IReadOnlyList<bool> formats, ReadOnlySpan<byte> header = default)
     {
-        var (columns, types) = (source.Result!.Columns!, source.ColumnTypes);
+        var columns = source.Result!.Columns!;
+        var types = source.ColumnTypes;
         wire.Begin(message).Bytes(header).Short(columns.Count);
         try
         {

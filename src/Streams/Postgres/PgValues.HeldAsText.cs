@@ -95,7 +95,10 @@ internal static partial class PgValues
         if (wire.Name is not (Network.Inet or Network.Cidr))
             return MacAddresses.Fitted(from.Bytes(from.Remaining).ToArray(), wire.Name) is { } mac
                 ? MacAddresses.Format(mac) : default;
-        var (family, maskLength, _, length) = (from.Byte(), from.Byte(), from.Byte(), from.Byte());
+        var family = from.Byte();
+        var maskLength = from.Byte();
+        _ = from.Byte(); // PostgreSQL also ignores whether the sender calls it a cidr.
+        var length = from.Byte();
         var isValid = (family, length) is (Version4, 4) or (Version6, 16) && maskLength <= 8 * length;
         return isValid ? Network.Of(from.Bytes(length).Span, maskLength).Format(wire.Name) : default;
     }

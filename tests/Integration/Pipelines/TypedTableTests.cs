@@ -196,9 +196,11 @@ public sealed class TypedTableTests(PipelineServers servers) : IClassFixture<Pip
         await using var broker = await MillraceBroker.StartAsync();
         await using var sql = await MillraceSql.StartAsync(broker, warnings.Enqueue);
         var orders = await broker.CreateTableAsync<Order>("shop.public.orders", "id");
+        await orders.CopyAsync(First);
+        await orders.InsertAsync(Second);
         await sql.AddTableAsync(orders);
         await sql.RunAsync(View);
-        foreach (var (operation, row) in Changes)
+        foreach (var (operation, row) in Changes[2..])
             await PublishAsync(orders, operation, row);
         var rows = await sql.QueryAsync<ByState>("SELECT * FROM by_state");
         Assert.Empty(warnings);

@@ -18,7 +18,7 @@ public sealed class PublicApiTests
         var options = new ApiGeneratorOptions { IncludeAssemblyAttributes = false };
         var api = typeof(MillraceBroker).Assembly.GeneratePublicApi(options) + "\n"
             + new[] { typeof(ApiKey), typeof(ErrorCode) }.GeneratePublicApi(options) + "\n"
-            + typeof(MillraceSql).Assembly.GeneratePublicApi(options) + "\n";
+            + typeof(MillraceSql).Assembly.GeneratePublicApi(new() { IncludeAssemblyAttributes = false }) + "\n";
         var record = Checkout.File("tests", "Unit", "Testing", "PublicApi.txt");
         Assert.Empty(File.ReadAllLines(record).Except(api.Split('\n')));
         if (Environment.GetEnvironmentVariable("MILLRACE_WRITE_API") is not null)

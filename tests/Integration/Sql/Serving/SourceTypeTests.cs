@@ -78,7 +78,8 @@ public sealed class SourceTypeTests(TypedShop shop) : IClassFixture<TypedShop>
                 """, connection);
             NpgsqlCommandBuilder.DeriveParameters(command);
             await using var select = new NpgsqlCommand(
-                "SELECT t.state, t.id AS key, t.id + 1 AS next, v.things FROM (TABLE things) t, by_state v", connection);
+                "SELECT t.state, t.id AS key, t.id + 1 AS next, v.things FROM (TABLE things) t, by_state v",
+                connection);
             await using var reader = await select.ExecuteReaderAsync(CommandBehavior.KeyInfo, Token);
             return
             [
