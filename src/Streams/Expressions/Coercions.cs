@@ -8,6 +8,10 @@ public static class Coercions
     /// <summary>Converts as CAST does. A string literal is parsed at once, so that its error has a place.</summary>
     public static Expr Cast(this Expr value, SqlType to)
     {
+        if (value.Type == to && Functions.Rewrites(value.Type, to))
+            return Collations.Labeled(
+                Expr.Call($"to_{to.OtherName}", to, [value], Functions.Strict(Functions.Normalizer(value.Type, to))),
+                to.Leaf.Collation);
         if (value.Type == to)
             return to.Leaf.Collation is { Origin: > CollationOrigin.Database } own
                 ? Collations.Labeled(value, own) : value;
@@ -24,6 +28,9 @@ public static class Coercions
         if (value.Type.Kind == TypeKind.Text && (to.IsTimestamp || to.Kind == TypeKind.Date)
             && Meaning.Current.IsReleased && convert is var parse)
             convert = text => Datum.Of(Times.Checked(parse(text).Long));
+        if (Functions.Rewrites(value.Type, to)
+            && (convert, Functions.Normalizer(value.Type, to)) is var (read, rewrite))
+            convert = text => rewrite(read(text));
         return value.Kind == ExprKind.Literal && value.Type.Kind == TypeKind.Unknown
             ? Expr.Literal(value.Value.IsNull ? default : convert(value.Value), to)
             : Expr.Call("cast", to, [value], Functions.Strict(convert));
@@ -57,7 +64,7 @@ public static class Coercions
         _ => Collations.Equatable(value.Typed())[0],
     };
 
-    /// <summary>Replaces an enum, jsonb, a range or text with a collation by a key that sorts as it does.</summary>
+    /// <summary>Replaces an enum, jsonb, a range, an address or collated text by a key that sorts alike.</summary>
     public static Expr AsOrdered(this Expr value) => AsOrdered([value])[0];
 
     /// <summary>The same for values that are compared with each other, and so need one collation.</summary>
@@ -105,6 +112,8 @@ public static class Coercions
 
         SqlType Wider(SqlType a, SqlType b)
         {
+            if (a == b && a.IsAddress && b is { IsAddress: true, OtherName: Network.Inet })
+                return b;
             if (b.Kind == TypeKind.Unknown || a == b)
                 return a;
             if (a.Kind == TypeKind.Unknown)
@@ -113,6 +122,10 @@ public static class Coercions
             // A type of the catalog, such as "char", cannot hold every value of its kind.
             if (a is { Kind: TypeKind.Text, Name: not null, Labels: null } && b.Kind == TypeKind.Text)
                 return Wider(SqlType.Text, b);
+
+            // A source's tables get an enum's new labels one by one.
+            if (a.Declared is not null && a.Declared == b.Declared && (Enums.Includes(a, b) || Enums.Includes(b, a)))
+                return Enums.Includes(a, b) ? a : b;
             if (a.Kind == b.Kind && (a.Labels ?? b.Labels) is not null)
                 return SqlType.Text;
             if (Casts.IsImplicit(b, a))
@@ -132,7 +145,8 @@ public static class Coercions
 
     /// <summary>Casts only if that changes how the value is held, so that a column stays a column in a join key.
     /// </summary>
-    internal static Expr Widen(this Expr value, SqlType to) => value.Type.Plain == to.Plain
+    internal static Expr Widen(this Expr value, SqlType to) =>
+        (value.Type.Plain == to.Plain && !Functions.Rewrites(value.Type, to))
         || (value.Type.IsInteger && to.IsInteger)
         || (value.Type.IsTimestamp && to.IsTimestamp && Meaning.Current.Zone().IsUtc) ? value : value.Cast(to);
 }

@@ -43,7 +43,7 @@ internal static partial class Collations
         var type = SharedType(values);
 
         // Another type's equal values have equal texts, if the source has written both.
-        if (type.Leaf.Collation is { Provider: CollationProvider.OtherType }
+        if (type.Leaf.Collation is { Provider: CollationProvider.OtherType } && !Functions.HaveUniqueTexts(values)
             && Array.Exists(values, it => IsConstant(it) || it.Type.Leaf.Collation != type.Leaf.Collation))
             NoteOtherType(type);
         if (ForEachText(type, FoldOf) is not { } fold)

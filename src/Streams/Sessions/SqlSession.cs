@@ -49,6 +49,9 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
 
     internal Compatibility ServerDefaults => _session.Engine.Host.Compatibility;
 
+    /// <summary>The catalog as this node last read it.</summary>
+    internal Catalog Catalog => _session.Engine.Catalog.Current;
+
     /// <summary>Set while a transaction's queries must repeat their results.</summary>
     internal RepeatableReads? Reads
     {
@@ -77,7 +80,7 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
         {
             using var snapshot = new Snapshot();
             var cached = CachedPlanOf(statement, [], _session.Engine.Catalog.Current, out _);
-            if (cached?.Described is var (known, description) && known.SequenceEqual(given)
+            if (cached?.Described is var (known, description) && known.SequenceEqual(given, SqlType.WithDeclared)
                 && cached.TryTake(snapshot, _session.Moments))
                 return description;
             var types = Enumerable.Range(0, Math.Max(given.Count, statement.ParameterCount))
@@ -134,6 +137,8 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
                 RefreshStatement it => await new ControlStatements(_session).RefreshAsync(it, catalog, cancellation),
                 PauseStatement it => await new ControlStatements(_session).PauseAsync(it, cancellation),
                 FlushStatement => await new ControlStatements(_session).FlushAsync(catalog, cancellation),
+                ExportView { IsCSharp: true } it =>
+                    await new ClassExports(_session).ExportAsync(it, catalog, cancellation),
                 ExportView it => await new FlinkStatements(_session).ExportAsync(it, catalog, cancellation),
                 AlterView it when AcceptStatements.IsOne(it) =>
                     await new AcceptStatements(_session).AlterAsync(it, cancellation),
@@ -159,6 +164,10 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
         _session.Health.QueriesAsync(cancellation);
 
     public void Dispose() => _session.Dispose();
+
+    /// <inheritdoc cref="SqlEngine.CatalogAsync"/>
+    internal Task<Catalog> CatalogAsync(CancellationToken cancellation) =>
+        _session.Guard(() => _session.Engine.CatalogAsync(cancellation), cancellation);
 
     /// <inheritdoc cref="Permissions.VisibleAsync"/>
     internal Task<VisibleObjects> VisibleAsync(bool hasPrivileges, CancellationToken cancellation) =>
@@ -236,6 +245,7 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
             Cast = (value, type) => system?.Cast(value, type),
             IsBatch = true,
             TimeZone = TimeZone,
+            ShowsTypes = ServerDefaults.ShowsSourceTypes,
             Parameters = parameters,
             Function = (name, args) => system?.Bind(name, args) ?? name switch
             {
