@@ -47,7 +47,10 @@ internal sealed class ChildProcess : IDisposable
                 Environment = { ["DOTNET_EnableDiagnostics"] = "0" },
             },
         };
-        var log = TextWriter.Synchronized(new StreamWriter(errors, append: true) { AutoFlush = true });
+        if (OperatingSystem.IsWindows())
+            process.StartInfo.KillOnParentExit = true; // Elsewhere that is the job of the Guard.
+        var file = new FileStream(errors, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
+        var log = TextWriter.Synchronized(new StreamWriter(file) { AutoFlush = true });
         process.OutputDataReceived += (_, line) =>
         {
             if (line.Data is not null)
@@ -76,8 +79,12 @@ internal sealed class ChildProcess : IDisposable
         return self.Concat(arguments);
     }
 
-    public static bool IsOnPath(string program) => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':')
-        .Any(directory => File.Exists(Path.Combine(directory, program)));
+    public static bool IsOnPath(string program) => (Environment.GetEnvironmentVariable("PATH") ?? "")
+        .Split(Path.PathSeparator).Any(directory => File.Exists(FileOf(directory, program)));
+
+    /// <summary>The file of a program in a directory.</summary>
+    public static string FileOf(string directory, string program) =>
+        Path.Combine(directory, OperatingSystem.IsWindows() ? $"{program}.exe" : program);
 
     /// <summary>Runs a program to its end and returns what it wrote; throws <see cref="DemoException"/> if it fails.
     /// </summary>
@@ -140,7 +147,15 @@ internal sealed class ChildProcess : IDisposable
     public DemoException Failure() =>
         new($"{Name} exited unexpectedly with code {_process.ExitCode}. Its last output:\n{LastOutput}");
 
-    public string LastOutput => File.Exists(_errors) ? string.Join('\n', File.ReadLines(_errors).TakeLast(15)) : "";
+    public string LastOutput => File.Exists(_errors) ? EndOf(_errors, position: 0, lines: 15) : "";
+
+    /// <summary>The last lines after a position of a log, which a process may still write.</summary>
+    public static string EndOf(string log, long position, int lines)
+    {
+        using var reader = new StreamReader(new FileStream(log, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
+        reader.BaseStream.Position = position;
+        return string.Join('\n', reader.ReadToEnd().TrimEnd().ReplaceLineEndings("\n").Split('\n').TakeLast(lines));
+    }
 
     public void Dispose()
     {

@@ -1,8 +1,11 @@
+using Millrace.Base.Io;
+
 namespace Millrace.Demo;
 
 /// <summary>
 /// A small process that cleans up when the demo exits or is killed: it kills the remaining processes and removes the
-/// directory. It runs in its own session (setsid), so it survives a kill of the demo's process group.
+/// directory. It runs in its own session (setsid), so it survives a kill of the demo's process group. On Windows, the
+/// system ends the processes, and only a clean exit removes the directory.
 /// </summary>
 internal sealed class Guard : IDisposable
 {
@@ -19,7 +22,8 @@ internal sealed class Guard : IDisposable
         [ "$fate" = keep ] || { rm -rf "$1" 2>/dev/null || { sleep 1; rm -rf "$1"; }; }
         """;
 
-    private readonly ChildProcess _process;
+    private readonly ChildProcess? _process;
+    private readonly string _directory;
     private readonly HashSet<int> _pids = [];
     private string _fate;
 
@@ -28,6 +32,9 @@ internal sealed class Guard : IDisposable
     public Guard(string directory, bool keep)
     {
         _fate = keep ? "keep" : "remove";
+        _directory = directory;
+        if (OperatingSystem.IsWindows())
+            return;
         string[] ownSession = ChildProcess.IsOnPath("setsid") ? ["setsid"] : [];
         _process = ChildProcess.Start("guard",
             [.. ownSession, "sh", "-c", Script, "millrace-demo-guard",
@@ -73,9 +80,11 @@ internal sealed class Guard : IDisposable
 
     public void Dispose()
     {
-        _process.End(TimeSpan.FromSeconds(5));
-        _process.Dispose();
+        _process?.End(TimeSpan.FromSeconds(5));
+        _process?.Dispose();
+        if (_process is null && _fate == "remove")
+            BusyFiles.Retry(() => Directory.Delete(_directory, recursive: true));
     }
 
-    private void Report() => _process.WriteLine($"{_fate} {string.Join(' ', _pids)}");
+    private void Report() => _process?.WriteLine($"{_fate} {string.Join(' ', _pids)}");
 }

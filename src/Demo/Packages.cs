@@ -30,6 +30,6 @@ internal static class Packages
         var home = Path.Combine(directory, "packages", package);
         await ChildProcess.RunAsync(
             [conda, "create", "-yq", "-p", home, "-c", "conda-forge", "--override-channels", package], cancelled);
-        return Path.Combine(home, "bin");
+        return Path.Combine(home, OperatingSystem.IsWindows() ? @"Library\bin" : "bin");
     }
 }

@@ -77,7 +77,7 @@ internal sealed class PrivatePostgres : IShopDatabase
         var secret = Path.Combine(home, "password");
         await File.WriteAllTextAsync(secret, Password, cancelled);
         var asUser = await HandOverAsync(home, cancelled);
-        await ChildProcess.RunAsync([.. asUser, Path.Combine(programs, "initdb"),
+        await ChildProcess.RunAsync([.. asUser, ChildProcess.FileOf(programs, "initdb"),
             "--pgdata", Path.Combine(home, "data"), "--username", "shop", "--pwfile", secret,
             "--auth", "scram-sha-256", "--encoding", "UTF8", "--locale", "C"], cancelled);
         var postgres = new PrivatePostgres(programs, home, port, guard, asUser);
@@ -196,11 +196,12 @@ internal sealed class PrivatePostgres : IShopDatabase
     private void Launch()
     {
         Forget();
+        var sharedMemory = OperatingSystem.IsWindows() ? "windows" : "mmap"; // so kill -9 leaves nothing in /dev/shm
         _server = ChildProcess.Start("PostgreSQL",
-            [.. _asUser, Path.Combine(_programs, "postgres"), "-D", Path.Combine(_directory, "data"),
+            [.. _asUser, ChildProcess.FileOf(_programs, "postgres"), "-D", Path.Combine(_directory, "data"),
                 "-c", "listen_addresses=127.0.0.1", "-c", $"port={Port}", "-c", "unix_socket_directories=",
                 "-c", "max_slot_wal_keep_size=10GB",
-                "-c", "dynamic_shared_memory_type=mmap", // so that kill -9 leaves nothing in /dev/shm
+                "-c", $"dynamic_shared_memory_type={sharedMemory}",
                 "-c", "wal_level=logical", "-c", "fsync=on", "-c", "max_connections=50", "-c", "cluster_name=shop"],
             Path.Combine(_directory, "postgres.log"), _ => { });
         _guard.Watch(_server.Id);
@@ -227,8 +228,7 @@ internal sealed class PrivatePostgres : IShopDatabase
         }
     }
 
-    private string LastOutput() =>
-        string.Join('\n', File.ReadLines(Path.Combine(_directory, "postgres.log")).TakeLast(10));
+    private string LastOutput() => ChildProcess.EndOf(Path.Combine(_directory, "postgres.log"), 0, lines: 10);
 
     /// <summary>Under root, gives a directory to another user, and returns the words that run a program as that user.
     /// </summary>
@@ -236,6 +236,8 @@ internal sealed class PrivatePostgres : IShopDatabase
     {
         if (!Environment.IsPrivilegedProcess)
             return [];
+        if (!OperatingSystem.IsLinux())
+            throw new DemoException("PostgreSQL does not run as an administrator. Run this command without elevation.");
         var users = (await File.ReadAllLinesAsync("/etc/passwd", cancelled)).Select(line => line.Split(':')).ToList();
         var user = users.Find(u => u[0] == "postgres") ?? users.Find(u => u[0] == "nobody")
             ?? throw new DemoException("PostgreSQL does not run as root. Run this command as another user.");

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Runtime.CompilerServices;
+using System.Text;
 using Millrace.Commands;
 using Millrace.Commands.Access;
 using Millrace.Commands.Answers;
@@ -44,6 +45,8 @@ public static class Program
     {
         if (arguments is [Connect.SqlServer.Driver.DriverHost.Command])
             return RunSqlServerDriver();
+        if (OperatingSystem.IsWindows())
+            Console.OutputEncoding = new UTF8Encoding(); // The console's code page lacks most characters of rows.
         ThreadPool.SetMinThreads(Math.Max(MinPoolThreads, Environment.ProcessorCount), completionPortThreads: 1);
         if (arguments is ["server", ..] or ["up", UpCommand.HostOption, ..])
             new Thread(Broker.Hosting.Node.Prepare) { IsBackground = true }.Start();

@@ -1,17 +1,24 @@
 using System.Runtime.InteropServices;
 using System.Text;
-using Microsoft.Win32.SafeHandles;
+using Millrace.Base.Io;
 
 namespace Millrace.ObjectStores;
 
 /// <summary>The system calls that a <see cref="FileStore"/> needs and .NET lacks.</summary>
 internal static class DurableFiles
 {
-    public static bool IsWritable(string path) => Access(Terminated(path), 2 /* W_OK */) == 0;
+    /// <summary>Windows has no such call, so there the first write reports a refusal.</summary>
+    public static bool IsWritable(string path) =>
+        OperatingSystem.IsWindows() || Access(Terminated(path), 2 /* W_OK */) == 0;
 
-    /// <summary>Gives a file a second name unless that exists. .NET's move checks and renames in two steps.</summary>
+    /// <summary>
+    /// Gives a file a name unless that exists; the file may lose its former name. Outside Windows, .NET's move checks
+    /// and renames in two steps.
+    /// </summary>
     public static bool TryLink(string file, string name)
     {
+        if (OperatingSystem.IsWindows())
+            return TryMove(file, name);
         var isLinked = Link(Terminated(file), Terminated(name)) == 0;
         if (!isLinked && Marshal.GetLastPInvokeError() != 17 /* EEXIST */)
             throw new IOException($"Cannot create {name}: {Marshal.GetLastPInvokeErrorMessage()}");
@@ -22,23 +29,7 @@ internal static class DurableFiles
     {
         using var file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.Write);
         RandomAccess.Write(file, content, 0);
-        Sync(file, path);
-    }
-
-    /// <summary>.NET does not open directories.</summary>
-    public static void Sync(string directory)
-    {
-        using var handle = new SafeFileHandle(Open(Terminated(directory), 0x80000 /* O_CLOEXEC */), ownsHandle: true);
-        if (handle.IsInvalid)
-            throw new IOException($"Cannot open {directory} to sync it");
-        Sync(handle, directory);
-    }
-
-    /// <summary>.NET's own flush hides some of the errors.</summary>
-    public static void Sync(SafeFileHandle handle, string path)
-    {
-        if (Fsync(handle) != 0)
-            throw new IOException($"Cannot sync {path}: {Marshal.GetLastPInvokeErrorMessage()}");
+        StableStorage.Flush(file, path);
     }
 
     /// <summary>
@@ -48,6 +39,8 @@ internal static class DurableFiles
     public static DateTimeOffset? BirthTimeOf(string path)
     {
         const uint ChangeTime = 0x80, BirthTime = 0x800;
+        if (!OperatingSystem.IsLinux())
+            return File.Exists(path) ? new DateTimeOffset(File.GetCreationTimeUtc(path)) : null;
 
         // A struct statx begins with the mask of its valid fields. It has the birth at byte 80 and the ctime at 96.
         var fields = new long[32];
@@ -58,13 +51,20 @@ internal static class DurableFiles
         return DateTimeOffset.FromUnixTimeSeconds(seconds).AddTicks(nanoseconds / TimeSpan.NanosecondsPerTick);
     }
 
+    private static bool TryMove(string file, string name)
+    {
+        try
+        {
+            BusyFiles.Retry(() => File.Move(file, name, overwrite: false));
+            return true;
+        }
+        catch (IOException) when (File.Exists(name))
+        {
+            return false;
+        }
+    }
+
     private static byte[] Terminated(string path) => Encoding.UTF8.GetBytes(path + '\0');
-
-    [DllImport("libc", EntryPoint = "open")]
-    private static extern int Open(byte[] path, int flags);
-
-    [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    private static extern int Fsync(SafeFileHandle file);
 
     [DllImport("libc", EntryPoint = "statx")]
     private static extern int Statx(int directory, byte[] path, int flags, uint mask, [Out] long[] fields);

@@ -1,4 +1,5 @@
 using System.IO.Enumeration;
+using Millrace.Base.Io;
 using Millrace.Credentials.Http;
 using static Millrace.ObjectStores.DurableFiles;
 
@@ -28,13 +29,13 @@ public sealed class FileStore(string root, IStoreContext context, Action<string>
         try
         {
             Write(temporary, content);
-            File.Move(temporary, path, overwrite: true);
+            BusyFiles.Replace(temporary, path);
         }
         finally
         {
             File.Delete(temporary);
         }
-        Sync(parent);
+        StableStorage.FlushDirectory(parent);
         return true;
     }, cancellation);
 
@@ -42,8 +43,8 @@ public sealed class FileStore(string root, IStoreContext context, Action<string>
     {
         if (!File.Exists(path))
             return false;
-        File.Delete(path);
-        Sync(Path.GetDirectoryName(path)!);
+        BusyFiles.Retry(() => File.Delete(path));
+        StableStorage.FlushDirectory(Path.GetDirectoryName(path)!);
         return true;
     }, cancellation);
 
@@ -69,13 +70,13 @@ public sealed class FileStore(string root, IStoreContext context, Action<string>
                 {
                     content.CopyTo(file);
                     file.Flush();
-                    Sync(file.SafeFileHandle, temporary);
+                    StableStorage.Flush(file.SafeFileHandle, temporary);
                 }
                 var (parent, _) = Prepare(path);
                 if (overwrite)
-                    File.Move(temporary, path, overwrite: true);
+                    BusyFiles.Replace(temporary, path);
                 var isWritten = overwrite || TryLink(temporary, path);
-                Sync(parent);
+                StableStorage.FlushDirectory(parent);
                 return isWritten;
             }
             finally
@@ -159,7 +160,7 @@ public sealed class FileStore(string root, IStoreContext context, Action<string>
     {
         var next = Guid.NewGuid().ToString("N");
         Write(Path.Join(path, next), content);
-        Sync(path);
+        StableStorage.FlushDirectory(path);
         try
         {
             File.Move(Path.Join(path, version + Head), Path.Join(path, next + Head), overwrite: true);
@@ -169,7 +170,7 @@ public sealed class FileStore(string root, IStoreContext context, Action<string>
             File.Delete(Path.Join(path, next));
             return null;
         }
-        Sync(path);
+        StableStorage.FlushDirectory(path);
         File.Delete(Path.Join(path, version));
         return next;
     }
@@ -180,7 +181,7 @@ public sealed class FileStore(string root, IStoreContext context, Action<string>
         Directory.CreateDirectory(temporary);
         Write(Path.Join(temporary, version), content);
         Write(Path.Join(temporary, version + Head), []);
-        Sync(temporary);
+        StableStorage.FlushDirectory(temporary);
         try
         {
             Directory.Move(temporary, path);
@@ -190,7 +191,7 @@ public sealed class FileStore(string root, IStoreContext context, Action<string>
             Directory.Delete(temporary, recursive: true);
             return null;
         }
-        Sync(parent);
+        StableStorage.FlushDirectory(parent);
         return version;
     }
 
@@ -202,7 +203,7 @@ public sealed class FileStore(string root, IStoreContext context, Action<string>
         {
             var (above, _) = Prepare(parent);
             Directory.CreateDirectory(parent);
-            Sync(above);
+            StableStorage.FlushDirectory(above);
         }
         return (parent, Path.Join(parent, $".{Guid.NewGuid():N}.tmp"));
     }

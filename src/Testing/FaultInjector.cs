@@ -1,10 +1,10 @@
 using Millrace.Base;
 using Millrace.Broker;
+using Millrace.Broker.Io.Net;
 using Millrace.Broker.Network;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
-using Millrace.Testing.Machine;
 
 namespace Millrace.Testing;
 

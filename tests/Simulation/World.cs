@@ -49,6 +49,9 @@ internal sealed class World
 
     public bool IsCluster { get; }
 
+    /// <summary>Whether the disk has the rules of Windows, where only a single node runs.</summary>
+    public bool IsOnWindows => !IsCluster && Seed % 2 == 0;
+
     public PlantedBug Bug { get; }
 
     public Random Chance { get; }

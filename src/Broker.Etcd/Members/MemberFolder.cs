@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
+using Millrace.Base.Io;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Broker.Etcd.Tunnels;
 using Millrace.Broker.Io.Disk;
@@ -51,8 +52,7 @@ internal sealed partial class MemberFolder : IDisposable
     {
         Path = System.IO.Path.GetFullPath(System.IO.Path.Combine(dataDirectory, Name));
         var parent = Directory.CreateDirectory(System.IO.Path.GetDirectoryName(Path)!).FullName;
-        if (!OperatingSystem.IsWindows())
-            Directory.CreateDirectory(Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        PrivateFiles.CreateDirectory(Path);
         _disk = new FileDisk(parent);
         _disk.FlushDirectory("..");
         _disk.FlushDirectory(".");

@@ -59,7 +59,7 @@ public sealed class Node : IDisposable
         tls.Audit = _counted = new CountedAudit(audit ?? IAuditLog.None);
         _disks = [.. directories.Opened.Select(it => new NodeDisk(it, directories.Opened.Count, settings, log))];
         var directory = directories.Metadata;
-        _background = new Loop("background", log);
+        _background = new Loop("background", log, settings.IsPortable);
         _network = new NetworkLoops(settings, log);
         var dialers = new PeerDialers(process?.Machine.Settings, tls, _logins = logins, log);
         _parts = new BrokerParts(
@@ -256,6 +256,7 @@ public sealed class Node : IDisposable
         Func<NodeTls, Action<Notice>, MemberProcess>? startMember, Action<Notice> log, Action<Notice>? trace,
         LoginParts? logins = null, Lazy<IRecordValidator>? validator = null, IRemoteStore? remoteStore = null)
     {
+        settings.IsPortable |= !OperatingSystem.IsLinux();
         var problems = new NodeProblems();
         log = problems.Watch(log);
         logins ??= new LoginParts(settings, newValidator: null, log);
@@ -283,7 +284,7 @@ public sealed class Node : IDisposable
                     tls.Of(listener.Name, listener.Protocol);
             }
 
-            acceptor = new Acceptor(listeners, log);
+            acceptor = new Acceptor(listeners, log, settings.IsPortable);
             process = startMember?.Invoke(tls, log);
             return new Node(
                 directories, acceptor, process, audit, tls, logins, settings, log, trace, validator, problems,
@@ -315,7 +316,11 @@ public sealed class Node : IDisposable
         _parts.StopCleaner();
         _disks.ForEach(disk => disk.StopFlusher());
         foreach (var (disk, dir) in _disks.Zip(_parts.Directories.Opened))
-            _parts.PrepareClose(dir, disk.Shared);
+        {
+            if (disk.Shared is { } shared)
+                _parts.PrepareClose(dir, shared);
+        }
+
         _parts.Close();
         _disks.ForEach(disk => disk.Dispose());
         foreach (var (disk, dir) in _disks.Zip(_parts.Directories.Opened).Where(it => !it.Second.IsOffline))

@@ -13,7 +13,7 @@ internal sealed class NodeDisk : IDisposable
 {
     private const int FlusherThreads = 4;
 
-    private readonly SharedFlush _shared;
+    private readonly SharedFlush? _shared;
 
     /// <param name="among">The number of directories that share the descriptors and the page cache.</param>
     public NodeDisk(DataDirectory directory, int among, BrokerSettings settings, Action<Notice> log)
@@ -21,14 +21,16 @@ internal sealed class NodeDisk : IDisposable
         var cache = settings[BrokerConfigs.LogPageCacheBytes] is var given and not 0 ? given
             : CachedPages.DefaultBudget;
         Directory = directory;
+        var isPortable = settings.IsPortable;
         Files = new FileDisk(
             directory.Path, Math.Max(OpenFiles.ForLogs / among, 2), cache < 0 ? cache : cache / among,
-            new HandleReserve(Math.Max(OpenFiles.ReservedForLogs / among, 2), OpenFiles.FirstScarce));
+            new HandleReserve(Math.Max(OpenFiles.ReservedForLogs / among, 2), OpenFiles.FirstScarce),
+            IFileCalls.Of(isPortable));
         Disk = new FailStopDisk(Files, directory.Path);
-        _shared = new SharedFlush(directory.Path, Files, Disk, log);
+        _shared = isPortable ? null : new SharedFlush(directory.Path, Files, Disk, log);
         Flusher = new LogFlusher(FlusherThreads, log) { AfterFlush = Files.TrimCache, Shared = _shared };
-        Maintenance = new Loop("maintenance", log);
-        Cleaner = new Loop("log-cleaner", log);
+        Maintenance = new Loop("maintenance", log, isPortable);
+        Cleaner = new Loop("log-cleaner", log, isPortable);
         Cleaner.Post(TimeSlice.RequestLong); // It computes for long, and requests must not wait behind it.
     }
 
@@ -40,7 +42,8 @@ internal sealed class NodeDisk : IDisposable
 
     public LogFlusher Flusher { get; }
 
-    public ISharedFlush Shared => _shared;
+    /// <summary>Null on the portable back end.</summary>
+    public ISharedFlush? Shared => _shared;
 
     public Loop Maintenance { get; }
 
@@ -64,5 +67,5 @@ internal sealed class NodeDisk : IDisposable
     public void StopFlusher() => Flusher.Dispose();
 
     /// <summary>Call after the logs are closed.</summary>
-    public void Dispose() => _shared.Dispose();
+    public void Dispose() => _shared?.Dispose();
 }

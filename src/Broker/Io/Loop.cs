@@ -4,18 +4,6 @@ using Millrace.Core.Model;
 
 namespace Millrace.Broker.Io;
 
-/// <summary>Something that a loop watches: a listening socket or a connection.</summary>
-internal interface IWatched
-{
-    /// <summary>Called on the loop with <see cref="Epoll"/>'s bits.</summary>
-    void OnReady(uint ready);
-
-    /// <summary>Called once the loop's thread has ended, to release what only the loop would have released.</summary>
-    void OnLoopStopped()
-    {
-    }
-}
-
 /// <summary>
 /// An event loop thread that serves its connections: it receives, parses, handles and responds inline. Owned by the
 /// node.
@@ -25,11 +13,8 @@ internal interface IWatched
 /// </summary>
 internal sealed class Loop : ILoop, IDisposable
 {
-    private const int MaxEvents = 256;
-
     private readonly Clock _clock = Clock.Machine;
-    private readonly Epoll _epoll = new();
-    private readonly Dictionary<int, IWatched> _watched = [];
+    private readonly IPoller _poller;
     private readonly TimerWheel _timers;
     private readonly Lock _lock = new();
     private readonly Thread _thread;
@@ -37,12 +22,14 @@ internal sealed class Loop : ILoop, IDisposable
     private List<Action> _posted = [];
     private List<Action> _running = [];
     private Loop? _reader;
-    private int _wakers; // threads that may still write to the eventfd; once closed, a file may reuse its number
+    private int _wakers; // threads that may still wake the poller; once it is closed, a file may reuse its number
     private bool _isSleeping;
     private bool _stopping;
 
-    public Loop(string name, Action<Notice> log)
+    /// <param name="isPortable">Whether to do without epoll also on Linux.</param>
+    public Loop(string name, Action<Notice> log, bool isPortable = false)
     {
+        _poller = isPortable || !OperatingSystem.IsLinux() ? new SelectPoller() : new EpollPoller();
         _log = log;
         _timers = new TimerWheel(this);
         _thread = new Thread(Run) { Name = name, IsBackground = true };
@@ -60,19 +47,17 @@ internal sealed class Loop : ILoop, IDisposable
 
     public TimeSpan Elapsed => _clock.Elapsed;
 
-    public void Watch(int descriptor, IWatched watched, uint interest)
-    {
-        _epoll.Watch(descriptor, interest);
-        _watched[descriptor] = watched;
-    }
+    /// <summary>Watches sockets on a portable loop. Any other loop watches descriptors.</summary>
+    public SelectPoller Sockets => (SelectPoller)_poller;
 
-    public void Change(int descriptor, uint interest) => _epoll.Change(descriptor, interest);
+    private EpollPoller Descriptors => (EpollPoller)_poller;
 
-    public void Forget(int descriptor)
-    {
-        _watched.Remove(descriptor);
-        _epoll.Forget(descriptor);
-    }
+    public void Watch(int descriptor, IWatched watched, uint interest) =>
+        Descriptors.Watch(descriptor, watched, interest);
+
+    public void Change(int descriptor, uint interest) => Descriptors.Change(descriptor, interest);
+
+    public void Forget(int descriptor) => Descriptors.Forget(descriptor);
 
     public void Post(Action work)
     {
@@ -89,24 +74,23 @@ internal sealed class Loop : ILoop, IDisposable
         Post(() => _stopping = true);
         _thread.Join();
         _reader?.Dispose();
-        foreach (var watched in _watched.Values.ToArray())
+        foreach (var watched in _poller.Watched.ToArray())
             watched.OnLoopStopped();
         SpinWait.SpinUntil(() => Volatile.Read(ref _wakers) == 0);
-        _epoll.Dispose();
+        _poller.Dispose();
     }
 
     private void Run()
     {
         TimeSlice.RequestShort();
-        var ready = new Epoll.PackedEvent[MaxEvents];
         while (!_stopping)
         {
-            var count = _epoll.Wait(ready, FallAsleep() ? MillisecondsToNextTimer() : 0);
+            var count = _poller.Wait(FallAsleep() ? MillisecondsToNextTimer() : 0);
             Volatile.Write(ref _isSleeping, false);
             for (var i = 0; i < count; i++)
             {
-                if (!_epoll.IsWake(ready[i].Descriptor) && _watched.TryGetValue(ready[i].Descriptor, out var watched))
-                    Guard(watched, ready[i].Ready);
+                if (_poller.EventAt(i, out var ready) is { } watched)
+                    Guard(watched, ready);
             }
 
             RunPosted();
@@ -119,7 +103,7 @@ internal sealed class Loop : ILoop, IDisposable
     {
         Interlocked.Increment(ref _wakers);
         if (Interlocked.Exchange(ref _isSleeping, false))
-            _epoll.Wake();
+            _poller.Wake();
         Interlocked.Decrement(ref _wakers);
     }
 

@@ -6,7 +6,6 @@ namespace Millrace.Broker.Io;
 /// <remarks>The runtime aborts when it cannot open a pipe for a new thread, so the limit must not be reached.</remarks>
 internal static partial class OpenFiles
 {
-    private const int ResourceOpenFiles = 7;
     private const int Unknown = 1024;
     private const int MinForLogs = 16;
     private const int MaxReservedForLogs = 1024;
@@ -16,9 +15,12 @@ internal static partial class OpenFiles
 
     private const int MinClients = 16;
 
-    /// <summary>The soft limit, which .NET raises to the hard one at the start.</summary>
-    public static int Limit =>
-        GetLimit(ResourceOpenFiles, out var limit) == 0 ? (int)Math.Min(limit.Soft, int.MaxValue) : Unknown;
+    /// <summary>Windows has no such limit, but a loop can wait for no more sockets.</summary>
+    private const int OfWindows = 65_536;
+
+    /// <summary>The soft limit, which .NET raises at the start.</summary>
+    public static int Limit => OperatingSystem.IsWindows() ? OfWindows
+        : GetLimit(ResourceOpenFiles, out var limit) == 0 ? (int)Math.Min(limit.Soft, int.MaxValue) : Unknown;
 
     /// <summary>The descriptors for logs: an eighth of the limit, as they may need twice that for a while.</summary>
     public static int ForLogs => Math.Max(Limit / 8, MinForLogs);
@@ -38,6 +40,8 @@ internal static partial class OpenFiles
     /// <summary>The highest descriptor number that a Kafka client connection may keep.</summary>
     public static int LastForClients => Limit - ForHttp - ReservedForLogs - ForConnectors;
 
+    private static int ResourceOpenFiles => OperatingSystem.IsMacOS() ? 8 : 7;
+
     private static int ForConnectors => Math.Min(Limit / 32, 1024);
 
     /// <summary>The maximum number of Kafka client connections: what all other users leave.</summary>
@@ -46,8 +50,9 @@ internal static partial class OpenFiles
             - Math.Min(loops * ToLendPerLoop, Limit / 8),
         MinClients);
 
-    /// <summary>The descriptors that are open now.</summary>
-    public static IEnumerable<int> Descriptors() => Directory.EnumerateFileSystemEntries("/proc/self/fd")
+    /// <summary>The descriptors that are open now. Not for Windows.</summary>
+    public static IEnumerable<int> Descriptors() => Directory
+        .EnumerateFileSystemEntries(OperatingSystem.IsLinux() ? "/proc/self/fd" : "/dev/fd")
         .Select(path => int.Parse(Path.GetFileName(path)));
 
     [StructLayout(LayoutKind.Sequential)]

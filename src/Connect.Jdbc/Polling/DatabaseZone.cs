@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Jdbc.Polling;
 
@@ -16,7 +17,7 @@ internal sealed partial class DatabaseZone(TimeZoneInfo zone)
         if (name is "UTC" or "Z")
             return new(TimeZoneInfo.Utc);
         if (FixedOffset().Match(name) is not { Success: true, Groups: var parts })
-            return TimeZoneInfo.TryFindSystemTimeZoneById(name, out var named) ? new(named) : null;
+            return RegionZones.Find(name) is { } named ? new(named) : null;
         var size = new TimeSpan(Number("hours"), Number("minutes"), 0);
         return size.TotalHours > MaxOffsetHours ? null
             : new(TimeZoneInfo.CreateCustomTimeZone(name, parts["sign"].Value == "-" ? -size : size, name, name));

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Numerics;
 using System.Text;
 using System.Text.RegularExpressions;
+using Millrace.Connect.Config;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.MySql.Types;
@@ -107,7 +108,7 @@ internal static partial class DefaultValues
         {
             if (!TimeSpan.TryParse(zone.TrimStart('+'), CultureInfo.InvariantCulture, out var offset))
             {
-                if (!TimeZoneInfo.TryFindSystemTimeZoneById(zone, out var named))
+                if (RegionZones.Find(zone) is not { } named)
                     return null;
                 offset = named.GetUtcOffset(local);
             }

@@ -34,8 +34,8 @@ internal sealed class Partitioner
             config[ObjectProperties.TopicsDir].Split('/', StringSplitOptions.RemoveEmptyEntries).Select(part =>
                 part + '/'));
         var (kind, zone) = (config[ObjectProperties.PartitionerClass], config[ObjectProperties.Timezone]);
-        _zone = zone == "UTC" ? TimeZoneInfo.Utc : TimeZoneInfo.TryFindSystemTimeZoneById(zone, out var found) ? found
-            : throw new ConfigException(ObjectProperties.Timezone, zone,
+        _zone = zone == "UTC" ? TimeZoneInfo.Utc : RegionZones.Find(zone)
+            ?? throw new ConfigException(ObjectProperties.Timezone, zone,
                 "is not in this machine's time zone database (tzdata)");
         if (kind == "FieldPartitioner" && (_fields = config[ObjectProperties.PartitionFieldName]).Count == 0)
             throw new ConfigException(ObjectProperties.PartitionFieldName, null, "is required by FieldPartitioner");

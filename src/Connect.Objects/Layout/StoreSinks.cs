@@ -1,4 +1,5 @@
 using Millrace.Base.Config;
+using Millrace.Base.Io;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.ObjectStores;
@@ -42,7 +43,7 @@ public sealed class FileSink() : ObjectSink("file.compression.type")
     private static readonly PathSetting StoreUrl = new(Own, "store.url", "",
         $"The directory, which {AllowedDirectories.Setting} must allow.",
         new ConfigRule("must be an absolute path or a file:/// URL", text => !text.Any(char.IsControl)
-            && (text is "" or ['/', ..] || text.StartsWith("file:///", StringComparison.Ordinal))))
+            && (text is "" || Path.IsPathFullyQualified(text) || text.StartsWith("file:///", StringComparison.Ordinal))))
     { Required = true };
 
     private protected override IEnumerable<ConfigDefinition> StoreProperties => Own;
@@ -71,6 +72,7 @@ public sealed class FileSink() : ObjectSink("file.compression.type")
                 $"check store.url and symbolic links; an operator can add a directory to {AllowedDirectories.Setting}");
     }
 
-    private static string RootOf(ConnectorConfig config) => config[StoreUrl] is ['/', ..] path ? path
-        : Uri.UnescapeDataString(config[StoreUrl]["file://".Length..]);
+    private static string RootOf(ConnectorConfig config) => Path.IsPathFullyQualified(config[StoreUrl])
+        ? config[StoreUrl]
+        : LocalPaths.OfUrl(Uri.UnescapeDataString(config[StoreUrl]["file://".Length..]));
 }

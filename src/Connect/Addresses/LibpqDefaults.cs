@@ -53,8 +53,10 @@ public sealed class LibpqDefaults(Func<string, string?> variable, Action<string>
 
     private string? Variable(string name) => variable(name) is { Length: > 0 } value ? value : null;
 
-    /// <summary>Returns null if there is no such file.</summary>
-    private string? InHome(string name) => Existing(Variable("HOME"), name);
+    /// <summary>Returns null if there is no such file. On Windows, libpq has all of them in one folder.</summary>
+    private string? InHome(string name) => OperatingSystem.IsWindows()
+        ? Existing(Variable("APPDATA"), $"postgresql/{(name == ".pgpass" ? "pgpass.conf" : Path.GetFileName(name))}")
+        : Existing(Variable("HOME"), name);
 
     private static string? Existing(string? directory, string name) =>
         directory is not null && Path.Combine(directory, name) is var path && File.Exists(path) ? path : null;

@@ -1,3 +1,5 @@
+using Millrace.Base.Io;
+
 namespace Millrace.Connect.Config;
 
 /// <summary>The directories below which the operator lets connectors write. By default there are none.</summary>
@@ -11,6 +13,5 @@ public sealed class AllowedDirectories(string list)
 
     /// <summary>Whether a path is such a directory or below one, after its symbolic links are resolved.</summary>
     public bool Contains(string path) => ConfigProviders.RealPath(path) is { } real && _roots.Any(root =>
-        ConfigProviders.RealPath(root) is { } allowed
-        && (real + '/').StartsWith(allowed.TrimEnd('/') + '/', StringComparison.Ordinal));
+        ConfigProviders.RealPath(root) is { } allowed && LocalPaths.IsWithin(real, allowed));
 }

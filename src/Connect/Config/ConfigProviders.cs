@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Millrace.Base.Io;
 
 namespace Millrace.Connect.Config;
 
@@ -120,8 +121,8 @@ public sealed class ConfigProviders
         var allowList = $"{Setting}.{provider}.param.{(isVariable ? "allowlist.pattern" : "allowed.paths")}";
         var path = isVariable ? null : RealPath(reference.PathFor(kind));
         var isAllowed = isVariable ? _variables.GetValueOrDefault(allowList)?.IsMatch(reference.Name) == true
-            : path is not null && _declared.List(allowList).Select(RealPath).Any(allowed => allowed is not null
-                && (path == allowed || path.StartsWith(allowed.TrimEnd('/') + '/', StringComparison.Ordinal)));
+            : path is not null && _declared.List(allowList).Select(RealPath)
+                .Any(allowed => allowed is not null && LocalPaths.IsWithin(path, allowed));
         // Inside a password, text that only looks like a reference is part of the secret.
         var shown = Secrets.IsSecret(key) && reference.Text != text ? "its reference" : reference.Text;
         if (!isAllowed || !_isListed(provider))
@@ -147,8 +148,11 @@ public sealed class ConfigProviders
     /// <summary>The absolute path without ".." and symbolic links; null for a loop of links.</summary>
     public static string? RealPath(string path)
     {
-        var real = "/";
-        var rest = new Stack<string>(Path.Combine(Environment.CurrentDirectory, path).Split('/').Reverse());
+        var real = "";
+        var rest = new Stack<string>();
+        ContinueWith(OperatingSystem.IsWindows() && path.Length > 0 && !path.Contains('\0')
+            ? Path.GetFullPath(path) // Windows itself removes ".." before it follows links.
+            : Path.Combine(Environment.CurrentDirectory, path));
         for (var links = 0; rest.TryPop(out var name);)
         {
             var next = name == ".." ? Path.GetDirectoryName(real) ?? real : name is "" or "." ? real
@@ -160,10 +164,16 @@ public sealed class ConfigProviders
             }
             if (++links > MaxLinks)
                 return null;
-            real = Path.IsPathRooted(target) ? "/" : real;
-            foreach (var part in target.Split('/').Reverse())
-                rest.Push(part);
+            ContinueWith(target);
         }
         return real;
+
+        void ContinueWith(string names)
+        {
+            var root = Path.GetPathRoot(names) ?? "";
+            real = root.Length > 0 ? root : real;
+            foreach (var part in names[root.Length..].Split('/', Path.DirectorySeparatorChar).Reverse())
+                rest.Push(part);
+        }
     }
 }

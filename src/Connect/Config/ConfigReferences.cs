@@ -113,7 +113,10 @@ public sealed partial class ConfigReferences(IEnumerable<(string Key, string Val
             _ => ProviderKind.Unsupported,
         };
 
-    /// <summary>The lengths are bounded, so that matching takes linear time.</summary>
-    [GeneratedRegex(@"\$\{(?<provider>[\w.-]{1,64}):(?<name>[^}:\0]{1,1024})(:(?<key>[^}]{1,256}))?\}")]
+    /// <summary>
+    /// The lengths are bounded, so that matching takes linear time. The colon of a Windows drive is part of the name.
+    /// </summary>
+    [GeneratedRegex(@"\$\{(?<provider>[\w.-]{1,64}):(?<name>([A-Za-z]:(?=[\\/]))?[^}:\0]{1,1024})"
+        + @"(:(?<key>[^}]{1,256}))?\}")]
     private static partial Regex Pattern();
 }

@@ -25,7 +25,7 @@ public static partial class JavaZones
             return TimeZoneInfo.Utc;
         var id = ShortIds.GetValueOrDefault(name, name);
         if (Offset().Match(id) is not { Success: true, Groups: var parts })
-            return TimeZoneInfo.TryFindSystemTimeZoneById(id, out var region) ? region : null;
+            return RegionZones.Find(id);
         var offset = new TimeSpan(Number(parts["hours"]), Number(parts["minutes"]), 0);
         return offset > MaxOffset ? null
             : TimeZoneInfo.CreateCustomTimeZone(name, parts["sign"].Value == "-" ? -offset : offset, name, name);

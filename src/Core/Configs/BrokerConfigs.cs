@@ -139,6 +139,9 @@ internal static class BrokerConfigs
     public static readonly BoolSetting LogFlushRelaxed = new(Own, "log.flush.relaxed", false,
         "Acknowledges acks=all writes without waiting for fsync, as Kafka does. A power failure then loses data that "
         + "the operating system has not written yet.");
+    public static readonly StringSetting IoBackend = new(Own, "io.backend", "auto",
+        "How the broker uses sockets and files. auto takes epoll, sendfile and syncfs on Linux, and means portable on "
+        + "Windows and macOS. portable is slower, and runs only a single node.", Among("auto", "portable"));
     public static readonly LongSetting LogPageCacheBytes = new(Own, "log.page.cache.bytes", 0,
         "How much recently written data stays in the page cache, across all logs; older data is written back early "
         + "and evicted. 0 means 1/32 of memory, at least 64 MiB; -1 leaves it to the operating system.", AtLeast(-1));

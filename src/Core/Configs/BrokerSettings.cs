@@ -30,10 +30,14 @@ public sealed class BrokerSettings : SettingValues
 
         Compatibility = Compatibility.Find(_given.GetValueOrDefault(Compatibility.Setting, ""))
             ?? Compatibility.Current;
+        IsPortable = this[BrokerConfigs.IoBackend] == "portable";
         GroupConfigs.Check(this);
     }
 
     internal Compatibility Compatibility { get; }
+
+    /// <summary>Whether the node has the portable back end. Outside Linux, the host sets this at its start.</summary>
+    internal bool IsPortable { get; set; }
 
     /// <summary>Validates a setting. Returns the error message, or null if the value is valid.</summary>
     public static string? WhatIsWrong(string key, string value)

@@ -91,6 +91,8 @@ internal sealed class TopicChanges(
     {
         if (_validation.WhatIsWrong(topic, image, placement) is { } problem)
             return problem;
+        if (settings.IsPortable && PortableNames.WhatIsWrong(topic.Name, NamesWith(records)) is { } unportable)
+            return unportable;
         var assigned = topic.Assignments.OrderBy(it => it.PartitionIndex).Select(it => it.BrokerIds).ToList();
         var (count, factor) = assigned.Count > 0
             ? (assigned.Count, assigned[0].Count)
@@ -132,6 +134,10 @@ internal sealed class TopicChanges(
             partition.LeaderEpoch = partition.UncleanLeaderEpoch = topic.RestoredEpoch;
         return ApiError.None;
     }
+
+    /// <summary>The names of the existing topics, and of those that the request has created so far.</summary>
+    private IEnumerable<string> NamesWith(List<IMessage> records) =>
+        image.Topics.Names.Concat(records.OfType<TopicRecord>().Select(created => created.Name));
 
     private bool IsRestorable(CreateTopicsRequest.CreatableTopic topic, List<IMessage> records) =>
         topic.RestoredEpoch > 0 && topic.RestoredId.High != 0 && image.Find(topic.RestoredId) is null

@@ -9,6 +9,7 @@ internal sealed partial class PartitionLog
 {
     private long _removedBelow;
     private int _removals;
+    private IDiskFile? _cleaned; // the file that the cleaner writes, or has written last
 
     internal IDisk Disk => _disk;
 
@@ -42,6 +43,13 @@ internal sealed partial class PartitionLog
     {
         lock (_segmentsLock)
             Volatile.Write(ref _removedBelow, Math.Min(_removedBelow, below.Value));
+    }
+
+    /// <summary>Opens the file of a cleaned segment, which the log's deletion closes.</summary>
+    internal IDiskFile OpenCleaned(string path)
+    {
+        using Lock.Scope maintaining = _maintaining.EnterScope();
+        return _cleaned = _disk.Open(path);
     }
 
     internal void CountRemoval() => Interlocked.Increment(ref _removals);
@@ -155,7 +163,7 @@ internal sealed partial class PartitionLog
     private void SwapIn(Segment[] old, string path, Offset end)
     {
         foreach (Segment segment in old)
-            segment.MarkDeleted(keepsSnapshot: segment == old[0]);
+            MarkDeleted(segment, keepsSnapshot: segment == old[0]);
         SwapFiles.Rename(_disk, path, SwapFiles.Swap, "");
         var segmentOfAll = Adopt(new Segment(_disk, _directory, old[0].BaseOffset, old[^1].Created));
         segmentOfAll.Trust(end);

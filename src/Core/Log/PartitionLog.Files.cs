@@ -186,6 +186,8 @@ internal sealed partial class PartitionLog
 
             if (obsolete.Length > 0)
             {
+                _retired.AddRange(obsolete.Select(segment => (segment, now + Settings.FileDeleteDelayMs)));
+
                 // A power failure must leave either the old segments or their replacements.
                 Guarded(() =>
                 {
@@ -193,12 +195,11 @@ internal sealed partial class PartitionLog
                         FlushNames();
                     foreach (Segment segment in obsolete)
                     {
-                        segment.MarkDeleted();
+                        MarkDeleted(segment);
                         if (segment.BaseOffset < _offloadedTo)
                             _disk.FlushDirectory(_directory); // a crash must leave no gap
                     }
                 });
-                _retired.AddRange(obsolete.Select(segment => (segment, now + Settings.FileDeleteDelayMs)));
             }
         }
     }
@@ -217,7 +218,7 @@ internal sealed partial class PartitionLog
             bool isReplaced = segment.IsMarkedDeleted;
             if (_unfinished?.Segment == segment && !TryFinishRoll())
                 DeleteSnapshotsAbove(Offset.None); // An older one would lack this segment's markers.
-            segment.MarkDeleted();
+            MarkDeleted(segment);
             _disk.FlushDirectory(_directory);
             if (isReplaced)
             {
@@ -229,6 +230,34 @@ internal sealed partial class PartitionLog
             segment.File.Flush();
             _emptied.Add(segment);
         }
+    }
+
+    /// <summary>
+    /// An earlier segment with the same base offset, which the cleaner has replaced, may still have the .deleted name.
+    /// It is deleted first, because Windows replaces no open file.
+    /// </summary>
+    private void MarkDeleted(Segment segment, bool keepsSnapshot = false)
+    {
+        if (segment.IsMarkedDeleted)
+            return;
+        Segment? earlier;
+        lock (_segmentsLock)
+        {
+            earlier = _obsolete.Concat(_retired.Select(it => it.Segment))
+                .FirstOrDefault(other => other.IsMarkedDeleted && other.BaseOffset == segment.BaseOffset);
+        }
+
+        if (earlier is not null)
+        {
+            earlier.DeleteFiles();
+            lock (_segmentsLock)
+            {
+                _obsolete = [.. _obsolete.Where(other => other != earlier)];
+                _retired.RemoveAll(retired => retired.Segment == earlier);
+            }
+        }
+
+        segment.MarkDeleted(keepsSnapshot);
     }
 
     private void DeleteEmptied()

@@ -385,8 +385,8 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// Renames the directory to Kafka's -delete name, deletes it, and closes the files to free their disk space. Slices
-    /// that readers still hold fail from then on.
+    /// Closes the files, renames the directory to Kafka's -delete name, and deletes it. Windows renames no directory
+    /// with an open file. Slices that readers still hold fail from then on.
     /// </summary>
     public void Delete()
     {
@@ -397,15 +397,10 @@ internal sealed partial class PartitionLog
             IsDeleted = true;
             CancelRoll();
             CloseSpare();
-            try
-            {
-                Delete(_disk, Partition, TopicId);
-            }
-            finally
-            {
-                foreach (Segment segment in (IEnumerable<Segment>)[.. _segments, .. TakeObsolete()])
-                    segment.Close();
-            }
+            _cleaned?.Dispose();
+            foreach (Segment segment in (IEnumerable<Segment>)[.. _segments, .. TakeObsolete()])
+                segment.Close();
+            Delete(_disk, Partition, TopicId);
         }
     }
 

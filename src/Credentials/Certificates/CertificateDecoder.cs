@@ -10,6 +10,10 @@ internal static class CertificateDecoder
 {
     private const string EncryptedKey = "ENCRYPTED PRIVATE KEY";
 
+    /// <summary>macOS loads no key into memory alone, and Windows' TLS cannot use such a key.</summary>
+    private static X509KeyStorageFlags KeyStorage =>
+        OperatingSystem.IsLinux() ? X509KeyStorageFlags.EphemeralKeySet : X509KeyStorageFlags.Exportable;
+
     /// <summary>The certificates of a PEM or DER file, without keys; at least one.</summary>
     public static X509Certificate2Collection Certificates(CertificateFile file)
     {
@@ -36,7 +40,7 @@ internal static class CertificateDecoder
         {
             // The default limits refuse stores that Java reads, such as those with more than 200 certificates.
             return X509CertificateLoader.LoadPkcs12Collection(file.Content.Span, password.Value ?? "",
-                X509KeyStorageFlags.EphemeralKeySet, Pkcs12LoaderLimits.DangerousNoLimits);
+                KeyStorage, Pkcs12LoaderLimits.DangerousNoLimits);
         }
         catch (CryptographicException)
         {
@@ -61,8 +65,12 @@ internal static class CertificateDecoder
         try
         {
             var own = certificate.ExportCertificatePem();
-            return isEncrypted ? X509Certificate2.CreateFromEncryptedPem(own, key, password.Value)
+            var joined = isEncrypted ? X509Certificate2.CreateFromEncryptedPem(own, key, password.Value)
                 : X509Certificate2.CreateFromPem(own, key);
+            if (!OperatingSystem.IsWindows())
+                return joined;
+            using (joined)
+                return X509CertificateLoader.LoadPkcs12(joined.Export(X509ContentType.Pkcs12), null, KeyStorage);
         }
         catch (Exception failure) when (failure is CryptographicException or ArgumentException)
         {

@@ -58,7 +58,8 @@ internal sealed class Playground : IDisposable
         await Shop.StartAsync(_options.Programs, report, cancelled);
 
         // The server needs a pg_dump that is as new as this PostgreSQL.
-        Environment.SetEnvironmentVariable("PATH", $"{Shop.Programs}:{Environment.GetEnvironmentVariable("PATH")}");
+        Environment.SetEnvironmentVariable(
+            "PATH", $"{Shop.Programs}{Path.PathSeparator}{Environment.GetEnvironmentVariable("PATH")}");
         if (_server is not null)
             await _server.StartAsync(cancelled);
     }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text.Json;
+using Millrace.Base.Io;
 
 namespace Millrace.Demo.Playgrounds;
 
@@ -35,7 +36,7 @@ internal static class PlaygroundControl
     public const string Ready = "ready";
 
     private static readonly string Folder = Path.Combine(
-        Environment.GetEnvironmentVariable("XDG_STATE_HOME") is ['/', ..] state ? state
+        Environment.GetEnvironmentVariable("XDG_STATE_HOME") is { } state && Path.IsPathFullyQualified(state) ? state
             : $"{Environment.GetFolderPath(Environment.SpecialFolder.UserProfile)}/.local/state",
         "millrace");
 
@@ -58,6 +59,12 @@ internal static class PlaygroundControl
         foreach (var name in start.Environment.Keys.Where(key => key.Split('_')[0] is "MILLRACE" or "KAFKA").ToList())
             start.Environment.Remove(name);
         using var host = Process.Start(start)!;
+        if (start.RedirectStandardError)
+        {
+            host.ErrorDataReceived += (_, line) => ReportError(line.Data);
+            host.BeginErrorReadLine();
+        }
+
         while (await host.StandardOutput.ReadLineAsync(cancelled) is { } line)
         {
             if (line == Ready)
@@ -65,7 +72,14 @@ internal static class PlaygroundControl
             report(line);
         }
 
+        await host.WaitForExitAsync(cancelled); // and for the rest of its errors
         return false;
+
+        void ReportError(string? line)
+        {
+            if (line is not null)
+                report(line);
+        }
     }
 
     /// <summary>Returns null if no playground runs.</summary>
@@ -93,8 +107,7 @@ internal static class PlaygroundControl
     {
         try
         {
-            if (!OperatingSystem.IsWindows())
-                Directory.CreateDirectory(Folder, (UnixFileMode)0b111_000_000);
+            PrivateFiles.CreateDirectory(Folder);
             return new(SocketFile);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)

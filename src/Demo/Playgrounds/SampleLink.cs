@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Millrace.Base.Io;
 
 namespace Millrace.Demo.Playgrounds;
 
@@ -18,8 +19,7 @@ internal sealed record SampleLink(string Marker, int Port)
         var link = new SampleLink(Path.Combine(Guard.NewDirectory("millrace-sample-"), $"{Guid.NewGuid()}"), port);
         File.WriteAllText(link.Marker, "");
         File.WriteAllText(file, JsonSerializer.Serialize(link));
-        if (!OperatingSystem.IsWindows())
-            File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        PrivateFiles.Restrict(file);
         return link;
     }
 

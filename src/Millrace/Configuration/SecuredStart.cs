@@ -1,3 +1,4 @@
+using Millrace.Base.Io;
 using Millrace.Broker;
 using Millrace.Broker.Io.Disk;
 using Millrace.Core.Configs;
@@ -9,8 +10,6 @@ namespace Millrace.Configuration;
 /// </summary>
 internal static class SecuredStart
 {
-    private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-
     /// <summary>Creates missing data directories so that only their owner may enter them.</summary>
     public static void CreateDataDirectories(ServerSettings settings)
     {
@@ -18,7 +17,7 @@ internal static class SecuredStart
         {
             try
             {
-                CreatePrivateDirectory(data);
+                PrivateFiles.CreateDirectory(data);
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
@@ -26,10 +25,6 @@ internal static class SecuredStart
             }
         }
     }
-
-    /// <summary>A data directory has the databases' passwords and rows.</summary>
-    public static void CreatePrivateDirectory(string path) =>
-        _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, Private);
 
     /// <param name="settings">The server's settings.</param>
     /// <param name="hasScramUsers">Whether the cluster's metadata has any.</param>

@@ -25,6 +25,7 @@ internal sealed class ServerSettings
         _settings = new GivenSettings(given.ToList().WithProviders(), report);
         _given = _settings.Chosen;
         Broker = OfBroker();
+        CheckBackend();
         Http = Address("http.listeners");
         var cluster = _settings.IsCluster ? new QuorumSettings(_settings.Resolved, report).Read(Broker) : null;
         if (_settings.IsCluster && cluster is null)
@@ -135,6 +136,28 @@ internal sealed class ServerSettings
             return address;
         Add(_given[key], problem);
         return new IPEndPoint(IPAddress.Loopback, 0);
+    }
+
+    private void CheckBackend()
+    {
+        Broker.IsPortable |= !OperatingSystem.IsLinux();
+        if (!Broker.IsPortable)
+            return;
+        if (_settings.IsCluster)
+        {
+            _report.Problems.Add(OperatingSystem.IsLinux()
+                ? $"{Origin(BrokerConfigs.IoBackend.Name)}io.backend=portable runs only a single node, and these "
+                    + "settings describe a cluster. Remove io.backend."
+                : "A cluster needs Linux, and these settings describe one. For a single node, remove "
+                    + "controller.quorum.voters and the other settings of the quorum.");
+            _report.ThrowIfRefused();
+        }
+
+        if (Broker[BrokerConfigs.LogPageCacheBytes] > 0)
+        {
+            _report.Warn(_given[BrokerConfigs.LogPageCacheBytes.Name],
+                "no effect, the portable back end leaves the page cache to the operating system");
+        }
     }
 
     private void CheckProfile()

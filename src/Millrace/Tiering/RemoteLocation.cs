@@ -1,4 +1,5 @@
 using Millrace.Base.Config;
+using Millrace.Base.Io;
 using Millrace.ObjectStores;
 
 namespace Millrace.Tiering;
@@ -111,9 +112,10 @@ internal sealed class RemoteLocation : SettingValues
 
     private static RemoteLocation OfDirectory(string path, string query)
     {
-        if (!path.StartsWith('/') || path.Any(char.IsControl) || query.Length > 0)
+        var local = LocalPaths.OfUrl(path);
+        if (!Path.IsPathFullyQualified(local) || path.Any(char.IsControl) || query.Length > 0)
             throw new FormatException("a directory is an absolute path without a query, such as file:///mnt/archive");
-        return new RemoteLocation($"file://{path}", null) { Directory = Path.GetFullPath(path) };
+        return new RemoteLocation($"file://{path}", null) { Directory = Path.GetFullPath(local) };
     }
 
     private static RemoteLocation OfBucket(StoreKind kind, string scheme, string path, string query)

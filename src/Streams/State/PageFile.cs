@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using Millrace.Base.Io;
 using Millrace.Protocol.Encryption;
 using Millrace.Protocol.Records;
 using Millrace.Protocol.Records.Compression;
@@ -70,11 +71,7 @@ internal sealed class PageFile : IDisposable
     public bool IsCompact { get; }
 
     /// <summary>Creates the directory of the state, which only its owner may read.</summary>
-    public static void CreateDirectory(string path)
-    {
-        if (!OperatingSystem.IsWindows())
-            Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-    }
+    public static void CreateDirectory(string path) => PrivateFiles.CreateDirectory(path);
 
     public static void Delete(string path)
     {

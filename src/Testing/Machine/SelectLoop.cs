@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Millrace.Broker;
 using Millrace.Broker.Io;
+using Millrace.Broker.Io.Net;
 using Millrace.Core.Model;
 using ITimer = Millrace.Broker.ITimer;
 
@@ -14,19 +15,18 @@ namespace Millrace.Testing.Machine;
 /// 2. Time comes from the test's clock; the loop wakes when the test advances it.
 /// 3. A failure is logged and closes at most one connection. It never ends the test's process.
 /// </summary>
-internal sealed class SelectLoop : ILoop, IDisposable
+internal sealed class SelectLoop : ILoop, ISelected, IDisposable
 {
     private const int MaxWaitMs = 60_000;
 
     private readonly Socket _listener;
-    private readonly Socket _wakeSocket = CreateWakeSocket();
+    private readonly SelectPoller _poller = new();
     private readonly TimeProvider _time;
     private readonly System.Threading.ITimer _alarm;
     private readonly long _startedAt;
     private readonly long _startedTicks;
     private readonly Action<string> _log;
     private readonly TimerWheel _timers;
-    private readonly Dictionary<Socket, SocketTransport> _clients = [];
     private readonly Lock _lock = new();
     private readonly Thread _thread;
     private List<Action> _posted = [];
@@ -45,12 +45,15 @@ internal sealed class SelectLoop : ILoop, IDisposable
         _startedTicks = time.GetTimestamp();
         _timers = new TimerWheel(this);
         _alarm = time.CreateTimer(_ => Wake(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _poller.Watch(listener, this);
         _thread = new Thread(Run) { Name = "millrace", IsBackground = true };
         _thread.Start();
     }
 
     /// <summary>Serves an accepted client; while null, clients wait. Loop thread only.</summary>
     public Action<SocketTransport>? Accept { get; set; }
+
+    public bool WantsToRead => Accept is not null;
 
     public bool IsCurrent => Thread.CurrentThread == _thread;
 
@@ -86,63 +89,48 @@ internal sealed class SelectLoop : ILoop, IDisposable
         return done.Task;
     }
 
-    /// <summary>Removes a closed connection. Loop thread only.</summary>
-    public void Forget(Socket client) => _clients.Remove(client);
+    /// <summary>Accepts a client.</summary>
+    public void OnReady(uint ready)
+    {
+        var client = _listener.Accept();
+        client.Blocking = false;
+        client.NoDelay = true;
+        Accept!(new SocketTransport(
+            client, _poller, (IPEndPoint)client.RemoteEndPoint!, (IPEndPoint)client.LocalEndPoint!));
+    }
 
     /// <summary>Stops the thread after the work posted so far, and closes every connection.</summary>
     public void Dispose()
     {
         Post(() => _isEnding = true);
         _thread.Join();
-        foreach (var client in _clients.Keys)
-            client.Dispose();
+        foreach (var watched in _poller.Watched.ToArray())
+            watched.OnLoopStopped();
         _alarm.Dispose();
-        _wakeSocket.Dispose();
+        _poller.Dispose();
     }
 
     private void Run()
     {
-        var readable = new List<Socket>();
-        var writable = new List<Socket>();
         while (!_isEnding)
         {
-            readable.Clear();
-            writable.Clear();
-            readable.Add(_wakeSocket);
-            if (Accept is not null)
-                readable.Add(_listener);
-            readable.AddRange(_clients.Where(client => client.Value.WantsToRead).Select(client => client.Key));
-            writable.AddRange(_clients.Where(client => client.Value.WantsToWrite).Select(client => client.Key));
-            Socket.Select(readable, writable, null, MicrosecondsToWait());
-            writable.ForEach(socket => Guard(() => _clients.GetValueOrDefault(socket)?.OnWritable()));
-            readable.ForEach(socket => Guard(() => OnReadable(socket)));
+            var count = _poller.Wait(MillisecondsToWait());
+            for (var i = 0; i < count; i++)
+            {
+                if (_poller.EventAt(i, out var ready) is { } watched)
+                    Guard(() => watched.OnReady(ready));
+            }
+
             RunPosted();
             RunTimers();
         }
-    }
-
-    private void OnReadable(Socket socket)
-    {
-        if (socket == _wakeSocket)
-            socket.Receive(stackalloc byte[1]);
-        else if (socket != _listener)
-            _clients.GetValueOrDefault(socket)?.OnReadable();
-        else if (Accept is not null)
-            Serve(Accept, socket.Accept());
-    }
-
-    private void Serve(Action<SocketTransport> accept, Socket client)
-    {
-        client.Blocking = false;
-        client.NoDelay = true;
-        accept(_clients[client] = new SocketTransport(client, this));
     }
 
     /// <summary>
     /// The time until the next timer on the test's clock. If that clock is stopped, the thread harmlessly checks again
     /// after the same real time; if it jumps, the alarm wakes the thread.
     /// </summary>
-    private int MicrosecondsToWait()
+    private int MillisecondsToWait()
     {
         lock (_lock)
         {
@@ -155,7 +143,7 @@ internal sealed class SelectLoop : ILoop, IDisposable
         var wait = (int)Math.Clamp(deadline.Milliseconds - Steady.Milliseconds, 0, MaxWaitMs);
         if (_time != TimeProvider.System)
             _alarm.Change(TimeSpan.FromMilliseconds(wait), Timeout.InfiniteTimeSpan);
-        return wait * 1000;
+        return wait;
     }
 
     private void RunPosted()
@@ -189,20 +177,11 @@ internal sealed class SelectLoop : ILoop, IDisposable
     {
         try
         {
-            _wakeSocket.Send([1]);
+            _poller.Wake();
         }
         catch (ObjectDisposedException)
         {
             // The loop has stopped, so there is nothing to wake.
         }
-    }
-
-    /// <summary>Creates a UDP socket connected to itself, used to wake the loop.</summary>
-    private static Socket CreateWakeSocket()
-    {
-        var bell = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
-        bell.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        bell.Connect(bell.LocalEndPoint!);
-        return bell;
     }
 }

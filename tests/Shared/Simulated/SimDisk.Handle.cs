@@ -109,6 +109,7 @@ internal sealed partial class SimDisk
                 return;
             _isClosed = true;
             _disk.OpenFiles--;
+            _disk.NoteClosed(_file);
             if (--_file.Handles == 0 && !_file.IsLinked)
                 _disk._used -= _file.Allocated;
         }

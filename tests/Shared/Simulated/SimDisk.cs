@@ -87,11 +87,13 @@ internal sealed partial class SimDisk : IDisk
         if (!parent.Names.TryGetValue(name, out object? node))
         {
             Before?.Invoke(DiskCall.Create, path);
+            CheckNewName(parent, path);
             node = new SimFile();
             parent.Change(new NameChange(null, name, node));
         }
 
         OpenFiles++;
+        NoteOpened((SimFile)node);
         return new Handle(this, (SimFile)node, path);
     }
 
@@ -111,6 +113,9 @@ internal sealed partial class SimDisk : IDisk
         Before?.Invoke(DiskCall.Rename, to);
         SimDirectory source = Parent(from)!;
         SimDirectory target = Parent(to) ?? throw new DirectoryNotFoundException(to);
+        CheckNewName(target, to);
+        if (node is SimDirectory directory)
+            CheckNothingIsOpenIn(directory, from);
         if (target.Names.TryGetValue(NameOf(to), out object? replaced) && replaced is SimFile file && replaced != node)
             Release(file);
         if (source == target)
@@ -129,6 +134,7 @@ internal sealed partial class SimDisk : IDisk
             return;
         Before?.Invoke(DiskCall.Create, path);
         SimDirectory parent = Parent(path) ?? throw new DirectoryNotFoundException(path);
+        CheckNewName(parent, path);
         parent.Change(new NameChange(null, NameOf(path), new SimDirectory()));
     }
 
@@ -137,6 +143,7 @@ internal sealed partial class SimDisk : IDisk
         ThrowIfRefused(path);
         if (Node(path) is not SimDirectory directory)
             return;
+        CheckNothingIsOpenIn(directory, path);
         foreach ((string name, object node) in directory.Names.ToArray())
         {
             if (node is SimDirectory)
@@ -184,6 +191,7 @@ internal sealed partial class SimDisk : IDisk
     private void Unlink(SimDirectory parent, string name, SimFile file)
     {
         parent.Change(new NameChange(name, null, null));
+        NoteDeleted(parent, name, file);
         if (DeletesAtOnce)
             parent.Durable.Remove(name);
         Release(file);

@@ -66,6 +66,8 @@ internal sealed class SimNode(World world, int id)
         Disk.Capacity = long.MaxValue;
         Disk.IsCold = world.Starts % 3 == 0;
         Disk.Before = Faults.Before;
+        Disk.HasWindowsRules = world.IsOnWindows;
+        Disk.OnWindowsRefusal = world.Fail;
         Second?.Disk.Before = Faults.Before;
         return Broker = new SimBroker(world, this);
     }

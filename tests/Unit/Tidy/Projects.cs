@@ -25,7 +25,7 @@ public sealed class Projects
         ["Schemas"] = (["Credentials", "Protocol"], ["protobuf-net.Reflection"]),
         ["Registry"] = (["Client", "Schemas"], []),
         ["Testing.Registry"] = (["Registry", "Testing"], ["protobuf-net.Reflection"]),
-        ["Connect"] = (["Client", "Schemas", "Protocol"], []),
+        ["Connect"] = (["Client", "Schemas", "Protocol"], ["NodaTime"]),
         ["Connect.Postgres"] = (["Pipelines", "Connect", "ObjectStores"], ["Npgsql", "SQLitePCLRaw.bundle_e_sqlite3"]),
         ["Connect.Jdbc"] =
             (["Pipelines", "Connect", "ObjectStores", "Connect.SqlServer"], ["MySqlConnector", "Npgsql"]),
@@ -122,7 +122,7 @@ public sealed class Projects
         string[] expected =
         [
             "[*.cs] dotnet_diagnostic.RS0030.severity = error",
-            "[src/{Protocol,Core,Broker}/Io/**.cs] dotnet_diagnostic.RS0030.severity = none",
+            "[src/{Base,Protocol,Core,Broker}/Io/**.cs] dotnet_diagnostic.RS0030.severity = none",
         ];
         Assert.Equal(expected, EditorConfig().Where(line => line.Contains("RS0030", StringComparison.Ordinal)));
     }

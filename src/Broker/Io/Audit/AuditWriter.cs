@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using Millrace.Base;
-using Millrace.Broker.Io.Linux;
+using Millrace.Base.Io;
 using Millrace.Core.Audit;
 
 namespace Millrace.Broker.Io.Audit;
@@ -70,7 +70,7 @@ internal sealed class AuditWriter : IDisposable
         if (RandomAccess.GetLength(_file.SafeFileHandle) > _length)
             RandomAccess.SetLength(_file.SafeFileHandle, _length);
         RandomAccess.Write(_file.SafeFileHandle, _bytes.WrittenSpan, _length);
-        Native.Fdatasync(_file.SafeFileHandle);
+        StableStorage.Flush(_file.SafeFileHandle, _path);
         (_sequence, _hash, _length) = (sequence, hash, _length + _bytes.WrittenCount);
         _fileBegun ??= entries[0].Time;
     }
@@ -150,7 +150,7 @@ internal sealed class AuditWriter : IDisposable
         if (_file is not null && RandomAccess.GetLength(_file.SafeFileHandle) > _length)
         {
             RandomAccess.SetLength(_file.SafeFileHandle, _length);
-            Native.Fdatasync(_file.SafeFileHandle);
+            StableStorage.Flush(_file.SafeFileHandle, _path);
         }
 
         _file?.Dispose();
@@ -161,19 +161,11 @@ internal sealed class AuditWriter : IDisposable
 
     private FileStream Open()
     {
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.OpenOrCreate,
-            Access = FileAccess.Write,
-            Share = FileShare.ReadWrite,
-            BufferSize = 0,
-        };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
-        var file = new FileStream(_path, options);
+        var file = PrivateFiles.Open(
+            _path, FileMode.OpenOrCreate, PrivateFiles.OfOwner | UnixFileMode.GroupRead, FileShare.ReadWrite);
         try
         {
-            Native.FsyncDirectory(_directory);
+            StableStorage.FlushDirectory(_directory);
             return file;
         }
         catch

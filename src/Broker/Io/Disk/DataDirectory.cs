@@ -1,5 +1,6 @@
 using System.Globalization;
 using Millrace.Base.Config;
+using Millrace.Base.Io;
 using Millrace.Broker.Io.Linux;
 using Millrace.Protocol.Wire;
 
@@ -20,7 +21,6 @@ internal sealed class DataDirectory : IDisposable
 {
     public const string MetaPropertiesName = "meta.properties";
 
-    private const int WouldBlock = 11; // the HResult of a lock that another process holds
     private const string Lock = ".lock";
     private const string CleanShutdown = ".kafka_cleanshutdown";
 
@@ -67,7 +67,7 @@ internal sealed class DataDirectory : IDisposable
             var marker = System.IO.Path.Combine(path, CleanShutdown);
             var wasClean = File.Exists(marker);
             File.Delete(marker);
-            Native.FsyncDirectory(path);
+            StableStorage.FlushDirectory(path);
             return new DataDirectory(path, held, meta, wasClean);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
@@ -114,13 +114,16 @@ internal sealed class DataDirectory : IDisposable
     /// <exception cref="IOException">It is not.</exception>
     public void Probe()
     {
-        Native.CheckWritable(Path);
-        if (ClusterId is not null && !Native.PathExists(System.IO.Path.Combine(Path, MetaPropertiesName)))
+        if (OperatingSystem.IsLinux())
+            Native.CheckWritable(Path);
+        if (ClusterId is not null && !IFileCalls.OfThisSystem.Exists(System.IO.Path.Combine(Path, MetaPropertiesName)))
             throw new IOException($"{MetaPropertiesName} is gone, so the disk was unmounted or emptied");
     }
 
     public void Dispose()
     {
+        if (OperatingSystem.IsWindows())
+            _lock.Dispose(); // Windows deletes no locked file, and so none that another process has locked since.
         try
         {
             File.Delete(System.IO.Path.Combine(Path, Lock));
@@ -140,7 +143,7 @@ internal sealed class DataDirectory : IDisposable
             return new FileStream(
                 System.IO.Path.Combine(path, Lock), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
         }
-        catch (IOException failure) when (failure.HResult == WouldBlock)
+        catch (IOException failure) when (BusyFiles.IsLocked(failure))
         {
             throw new DataDirectoryException(
                 $"The data directory {path} is in use by another process. Stop that one, or give another with --data.");
@@ -194,11 +197,11 @@ internal sealed class DataDirectory : IDisposable
         using (var file = File.OpenHandle(temporary, FileMode.Create, FileAccess.Write))
         {
             RandomAccess.Write(file, System.Text.Encoding.UTF8.GetBytes(text), 0);
-            Native.Fdatasync(file);
+            StableStorage.Flush(file, temporary);
         }
 
-        File.Move(temporary, System.IO.Path.Combine(path, name), overwrite: true);
-        Native.FsyncDirectory(path);
+        BusyFiles.Replace(temporary, System.IO.Path.Combine(path, name));
+        StableStorage.FlushDirectory(path);
     }
 
     private readonly record struct MetaProperties(string? ClusterId, int NodeId, Uuid DirectoryId);

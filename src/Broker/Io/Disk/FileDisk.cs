@@ -1,5 +1,5 @@
 using System.IO.Enumeration;
-using Millrace.Broker.Io.Linux;
+using Millrace.Base.Io;
 using Millrace.Core.Log;
 
 namespace Millrace.Broker.Io.Disk;
@@ -16,6 +16,7 @@ internal sealed class FileDisk : IDisk
     private static readonly EnumerationOptions Everything = new() { AttributesToSkip = 0, IgnoreInaccessible = false };
 
     private readonly string _root;
+    private readonly IFileCalls _calls;
     private readonly FileHandles _handles;
     private readonly CachedPages _written;
     private readonly CachedPages _read;
@@ -27,14 +28,17 @@ internal sealed class FileDisk : IDisk
     /// writes.</param>
     /// <param name="cacheBytes">The recently written bytes to keep in the page cache; negative for no limit.</param>
     /// <param name="reserve">Replaces <paramref name="maxHandles"/> while descriptors are scarce.</param>
-    public FileDisk(string root, int maxHandles, long cacheBytes = -1, HandleReserve? reserve = null)
+    /// <param name="calls">Null for those of this system.</param>
+    public FileDisk(
+        string root, int maxHandles, long cacheBytes = -1, HandleReserve? reserve = null, IFileCalls? calls = null)
     {
+        _calls = calls ?? IFileCalls.OfThisSystem;
         _root = Path.GetFullPath(root);
-        _handles = new FileHandles(maxHandles, reserve);
+        _handles = new FileHandles(_calls, maxHandles, reserve);
         _written = new CachedPages(cacheBytes);
         _read = new CachedPages(cacheBytes < 0 ? cacheBytes : ReadBudget);
-        Guarded(() => Directory.CreateDirectory(_root));
-        _device = Native.DeviceOf(_root);
+        FileFailures.Guard(() => Directory.CreateDirectory(_root));
+        _device = _calls.DeviceOf(_root);
         _isOneFileSystem = _device != -1;
     }
 
@@ -61,34 +65,34 @@ internal sealed class FileDisk : IDisk
     public IDiskFile Open(string path)
     {
         var file = FileDiskFile.Open(_root, path, _handles, _written, _read);
-        if (_isOneFileSystem && Native.DeviceOf(Full(path)) != _device)
+        if (_isOneFileSystem && _calls.DeviceOf(Full(path)) != _device)
             _isOneFileSystem = false;
         return file;
     }
 
-    public bool Exists(string path) => Native.PathExists(Full(path));
+    public bool Exists(string path) => _calls.Exists(Full(path));
 
-    public void Delete(string path) => Native.Unlink(Full(path));
+    public void Delete(string path) => _calls.Delete(Full(path));
 
     public void Rename(string from, string to)
     {
         if (to is DataKeys.FileName or DataKeys.CopyName)
-            Guarded(() => MakePrivate(Full(from)));
-        Native.Rename(Full(from), Full(to));
+            FileFailures.Guard(() => PrivateFiles.Restrict(Full(from)));
+        _calls.Rename(Full(from), Full(to));
     }
 
-    public void CreateDirectory(string path) => Native.MakeDirectory(Full(path));
+    public void CreateDirectory(string path) => _calls.CreateDirectory(Full(path));
 
     public void DeleteDirectory(string path)
     {
         if (Exists(path))
-            Guarded(() => Directory.Delete(Full(path), recursive: true));
+            FileFailures.Guard(() => Directory.Delete(Full(path), recursive: true));
     }
 
     public IReadOnlyList<string> List(string path)
     {
         IReadOnlyList<string> names = [];
-        Guarded(() => names =
+        FileFailures.Guard(() => names =
         [
             .. new FileSystemEnumerable<string>(
                 Full(path), (ref FileSystemEntry entry) => entry.FileName.ToString(), Everything),
@@ -96,7 +100,7 @@ internal sealed class FileDisk : IDisk
         return names;
     }
 
-    public void FlushDirectory(string path) => Native.FsyncDirectory(Full(path));
+    public void FlushDirectory(string path) => _calls.FlushDirectory(Full(path));
 
     /// <summary>
     /// Closes the descriptors unused since the last call, except those of files with unflushed writes.
@@ -107,22 +111,4 @@ internal sealed class FileDisk : IDisk
     public void TrimCache() => _written.Trim();
 
     private string Full(string path) => path.Length == 0 ? _root : _root + "/" + path;
-
-    private static void MakePrivate(string file)
-    {
-        if (!OperatingSystem.IsWindows())
-            File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-    }
-
-    private static void Guarded(Action action)
-    {
-        try
-        {
-            action();
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            throw Native.Translated(failure);
-        }
-    }
 }

@@ -1,4 +1,3 @@
-using Millrace.Broker.Io.Linux;
 using Millrace.Core.Log;
 
 namespace Millrace.Broker.Io.Disk;
@@ -26,11 +25,8 @@ internal sealed class FileDiskFile : IDiskFile
     private const long KeptBehind = 2 * CachedPages.Block; // a fetch reads its end position before it sends the rest
     private const int DescriptorShift = 32; // the upper bits hold the descriptor + 1; 0 means closed
 
-    /// <summary>/dev/null: sendfile to it reads a range into the page cache without copying it.</summary>
-    private static readonly Lazy<int> DevNull =
-        new(() => Native.Open("/dev/null", create: false), LazyThreadSafetyMode.PublicationOnly);
-
     private readonly string _root;
+    private readonly IFileCalls _calls;
     private readonly FileHandles _handles;
     private readonly CachedPages _written;
     private readonly CachedPages _read;
@@ -50,6 +46,7 @@ internal sealed class FileDiskFile : IDiskFile
     {
         _root = root;
         _path = path;
+        _calls = handles.Calls;
         _handles = handles;
         _written = written;
         _read = read;
@@ -62,7 +59,7 @@ internal sealed class FileDiskFile : IDiskFile
             var descriptor = Take();
             try
             {
-                return Native.Length(descriptor, _path);
+                return _calls.Length(descriptor, _path);
             }
             finally
             {
@@ -104,7 +101,7 @@ internal sealed class FileDiskFile : IDiskFile
         try
         {
             CountRead(descriptor, position + destination.Length - 1);
-            return Native.Read(descriptor, position, destination, _path);
+            return _calls.Read(descriptor, position, destination, _path);
         }
         finally
         {
@@ -117,7 +114,7 @@ internal sealed class FileDiskFile : IDiskFile
         var descriptor = Take();
         try
         {
-            return DirectReads.TryRead(descriptor, position, destination, _path) ?? Read(position, destination);
+            return _calls.ReadDirect(descriptor, position, destination, _path) ?? Read(position, destination);
         }
         finally
         {
@@ -138,8 +135,8 @@ internal sealed class FileDiskFile : IDiskFile
         if ((block, now) == (_cachedBlock, _cachedAt) && length <= CachedPages.Block)
             return true;
         var descriptor = Take();
-        var isCached = Native.IsCached(descriptor, position)
-            && Native.IsCached(descriptor, Math.Min(position + length + MaxReadAhead, end - 1));
+        var isCached = _calls.IsCached(descriptor, position)
+            && _calls.IsCached(descriptor, Math.Min(position + length + MaxReadAhead, end - 1));
         Release(0);
         if (isCached)
             (_cachedBlock, _cachedAt) = (block, now);
@@ -148,10 +145,16 @@ internal sealed class FileDiskFile : IDiskFile
 
     public void Prefetch(long position, int length)
     {
-        var devNull = DevNull.Value;
         var descriptor = Take();
-        Sockets.SendFile(devNull, descriptor, position, length);
-        Release(0);
+        try
+        {
+            _calls.Prefetch(descriptor, position, length);
+        }
+        finally
+        {
+            Release(0);
+        }
+
         if (length <= CachedPages.Block || position < CachedPages.Block)
             return;
 
@@ -166,7 +169,7 @@ internal sealed class FileDiskFile : IDiskFile
         var descriptor = Take();
         try
         {
-            Native.Write(descriptor, position, source, _path);
+            _calls.Write(descriptor, position, source, _path);
             CountWrite(position, position + source.Length);
         }
         finally
@@ -180,7 +183,7 @@ internal sealed class FileDiskFile : IDiskFile
         var descriptor = Take();
         try
         {
-            Native.Truncate(descriptor, length, _path);
+            _calls.Truncate(descriptor, length, _path);
             CountTruncation(length);
         }
         finally
@@ -194,7 +197,7 @@ internal sealed class FileDiskFile : IDiskFile
         var descriptor = Take();
         try
         {
-            Native.Reserve(descriptor, length, _path);
+            _calls.Reserve(descriptor, length, _path);
         }
         finally
         {
@@ -213,7 +216,7 @@ internal sealed class FileDiskFile : IDiskFile
         {
             // A write that finishes after this marks the file again, because this flush may not cover it.
             Interlocked.And(ref _state, ~Unflushed);
-            Native.Fdatasync(descriptor, _path);
+            _calls.Flush(descriptor, _path);
             left = 0;
             CountFlush(end);
         }
@@ -252,7 +255,7 @@ internal sealed class FileDiskFile : IDiskFile
         Take(); // Keeps the descriptor open, so that no thread reopens the file during the rename.
         try
         {
-            Native.Rename(Full(_path), Full(path));
+            _calls.Rename(Full(_path), Full(path));
             _path = path;
         }
         finally
@@ -261,7 +264,7 @@ internal sealed class FileDiskFile : IDiskFile
         }
     }
 
-    public int AcquireDescriptor() => Take();
+    public int AcquireDescriptor() => _calls.LendsDescriptors ? Take() : -1;
 
     public void ReleaseDescriptor() => Release(0);
 
@@ -318,7 +321,7 @@ internal sealed class FileDiskFile : IDiskFile
             var descriptor = Take();
             try
             {
-                Native.Evict(descriptor, from, to - from);
+                _calls.Evict(descriptor, from, to - from);
             }
             finally
             {
@@ -344,7 +347,7 @@ internal sealed class FileDiskFile : IDiskFile
         var from = block * CachedPages.Block;
         var to = from + CachedPages.Block;
         if ((Volatile.Read(ref _end) >= 0 && to + MaxReadAhead > Volatile.Read(ref _counted))
-            || Native.IsCached(descriptor, from + MaxReadAhead))
+            || _calls.IsCached(descriptor, from + MaxReadAhead))
             return;
         _read.Add(this, from - KeptBehind, to - KeptBehind);
         _read.Trim();
@@ -426,7 +429,7 @@ internal sealed class FileDiskFile : IDiskFile
             return true;
         }
 
-        Native.Close(descriptor);
+        _calls.Close(descriptor);
         return false;
     }
 
@@ -455,7 +458,7 @@ internal sealed class FileDiskFile : IDiskFile
         if (Interlocked.CompareExchange(ref _state, Disposed, state) != state)
             return;
         _handles.Remove(this);
-        Native.Close(DescriptorIn(state));
+        _calls.Close(DescriptorIn(state));
     }
 
     private string Full(string path) => _root + "/" + path;

@@ -26,11 +26,14 @@ internal sealed class FileHandles
     private int _sweepThreshold;
     private volatile int _max;
 
-    public FileHandles(int max, HandleReserve? reserve)
+    public FileHandles(IFileCalls calls, int max, HandleReserve? reserve)
     {
+        Calls = calls;
         _usualMax = _max = _sweepThreshold = max;
         _reserve = reserve;
     }
+
+    public IFileCalls Calls { get; }
 
     /// <summary>A logical clock that orders uses. It advances with each open.</summary>
     public long Now => Volatile.Read(ref _now);
@@ -54,7 +57,7 @@ internal sealed class FileHandles
             Evict();
         try
         {
-            var descriptor = Native.Open(path, create);
+            var descriptor = Calls.Open(path, create);
             if (descriptor >= _reserve?.FirstScarce && _max > _reserve.Handles)
                 Volatile.Write(ref _sweepThreshold, _max = _reserve.Handles);
             return descriptor;
@@ -62,7 +65,7 @@ internal sealed class FileHandles
         catch (TooManyOpenFilesException)
         {
             FlushAndClose(Share);
-            return Native.Open(path, create);
+            return Calls.Open(path, create);
         }
     }
 
@@ -164,7 +167,7 @@ internal sealed class FileHandles
         }
 
         foreach (var descriptor in descriptors)
-            Native.Close(descriptor);
+            Calls.Close(descriptor);
     }
 
     private void RemoveLocked(FileDiskFile file)

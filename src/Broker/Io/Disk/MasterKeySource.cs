@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Millrace.Base.Config;
-using Millrace.Broker.Io.Linux;
+using Millrace.Base.Io;
 using Millrace.Core.Configs;
 using Millrace.Core.Log;
 using Millrace.Protocol.Encryption;
@@ -86,17 +86,14 @@ internal static class MasterKeySource
     {
         var temporary = file + ".tmp";
         File.Delete(temporary);
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, BufferSize = 0 };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        using (var stream = new FileStream(temporary, options))
+        using (var stream = PrivateFiles.Open(temporary, FileMode.CreateNew))
         {
             stream.Write(Encoding.UTF8.GetBytes(text));
-            Native.Fdatasync(stream.SafeFileHandle);
+            StableStorage.Flush(stream.SafeFileHandle, temporary);
         }
 
-        File.Move(temporary, file, overwrite: true);
-        Native.FsyncDirectory(Path.GetDirectoryName(Path.GetFullPath(file))!);
+        BusyFiles.Replace(temporary, file);
+        StableStorage.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(file))!);
     }
 
     private static string TextOf(string file)

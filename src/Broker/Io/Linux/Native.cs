@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Microsoft.Win32.SafeHandles;
 using Millrace.Core.Log;
 
 namespace Millrace.Broker.Io.Linux;
@@ -123,12 +122,6 @@ internal static partial class Native
             ThrowUnlessInterrupted(FlushCall, path);
     }
 
-    public static void Fdatasync(SafeFileHandle file)
-    {
-        Fdatasync((int)file.DangerousGetHandle(), "a file");
-        GC.KeepAlive(file);
-    }
-
     /// <summary>Makes the names in a directory durable.</summary>
     /// <exception cref="IOException">The flush failed, or the directory does not exist.</exception>
     public static void FsyncDirectory(string path)
@@ -239,11 +232,6 @@ internal static partial class Native
             return true;
         return Marshal.GetLastPInvokeError() is NotFound or NotADirectory ? false : throw Failure("access", path);
     }
-
-    /// <summary>Maps an exception from a .NET file call to the exception types of this class.</summary>
-    public static IOException Translated(Exception failure) =>
-        failure is IOException { HResult: NoSpace or QuotaExceeded } ? new DiskFullException(failure.Message, failure)
-        : failure as IOException ?? new IOException(failure.Message, failure);
 
     private static void ThrowUnlessInterrupted(string call, string path)
     {

@@ -29,7 +29,7 @@ internal static partial class TimeSlice
 
     private static void Request(ulong nanoseconds)
     {
-        if (Calls.Set == 0)
+        if (!OperatingSystem.IsLinux() || Calls.Set == 0)
             return;
         var attributes = new Attributes { Size = (uint)Marshal.SizeOf<Attributes>() };
         if (Get(Calls.Get, 0, ref attributes, (nint)attributes.Size, 0) != 0)

@@ -75,7 +75,7 @@ internal sealed class Relays : IRelayPorts, IDisposable
         {
             try
             {
-                var socket = ListeningSocket.Bind(new IPEndPoint(IPAddress.Loopback, 0), isDualStack: false, _log);
+                var socket = new ListeningSocket(new IPEndPoint(IPAddress.Loopback, 0), isDualStack: false);
                 _sockets.Add(socket);
                 socket.Listen(Backlog);
                 _loop.Watch(socket.Descriptor, new Port(this, socket, id), Epoll.Readable);
@@ -99,7 +99,7 @@ internal sealed class Relays : IRelayPorts, IDisposable
         {
             if (!port.Socket.TryAccept(out var accepted))
                 return;
-            if (!ListeningSocket.IsFromThisProcess(accepted)
+            if (!OwnConnections.Include(accepted)
                 || _brokers().Find(port.NodeId)?.Registration.EndPoints is not [var endpoint, ..])
             {
                 TcpSocket.Close(accepted.Descriptor);

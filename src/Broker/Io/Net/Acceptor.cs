@@ -2,7 +2,6 @@ using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
 using Millrace.Base;
-using Millrace.Broker.Io.Linux;
 using Millrace.Broker.Io.Tls;
 using Millrace.Broker.Network;
 using Millrace.Core.Model;
@@ -37,9 +36,10 @@ internal sealed class Acceptor : IDisposable
 
     private readonly List<Port> _ports = [];
     private readonly Dictionary<string, Instant> _quietUntil = [];
-    private readonly Queue<int> _delayed = new();
+    private readonly Queue<Accepted> _delayed = new();
     private readonly CrowdMemory _memory = new();
     private readonly Action<Notice> _log;
+    private readonly bool _isPortable;
     private Loop? _loop;
     private NetworkLoops? _network;
     private ConnectionSetup? _setup;
@@ -51,9 +51,10 @@ internal sealed class Acceptor : IDisposable
 
     /// <summary>Binds the addresses; connections are refused until <see cref="Start"/>.</summary>
     /// <exception cref="ListenerException">An address cannot be bound.</exception>
-    public Acceptor(IEnumerable<BrokerListener> listeners, Action<Notice> log)
+    public Acceptor(IEnumerable<BrokerListener> listeners, Action<Notice> log, bool isPortable = false)
     {
         _log = log;
+        _isPortable = isPortable;
         var inProcess = new BrokerListener(BrokerListener.InProcessName, new IPEndPoint(IPAddress.Loopback, 0))
         {
             IsInProcess = true,
@@ -62,7 +63,7 @@ internal sealed class Acceptor : IDisposable
         {
             try
             {
-                var socket = ListeningSocket.Bind(listener.Address, listener.IsDualStack, log);
+                var socket = IListeningSocket.Bind(listener.Address, listener.IsDualStack, isPortable, log);
                 _ports.Add(new Port(this, socket, listener with { Address = socket.Address }));
             }
             catch (SocketException failure)
@@ -103,8 +104,8 @@ internal sealed class Acceptor : IDisposable
             port.Socket.Listen(Backlog);
         }
 
-        var loop = _loop = new Loop("acceptor", _log);
-        loop.Post(() => _ports.ForEach(port => loop.Watch(port.Socket.Descriptor, port, Epoll.Readable)));
+        var loop = _loop = new Loop("acceptor", _log, _isPortable);
+        loop.Post(() => _ports.ForEach(port => port.Socket.Watch(loop, port)));
         loop.Post(CloseExcessPeriodically);
     }
 
@@ -113,8 +114,8 @@ internal sealed class Acceptor : IDisposable
         _loop?.Dispose();
         foreach (var port in _ports)
             port.Socket.Dispose();
-        while (_delayed.TryDequeue(out var descriptor))
-            TcpSocket.Close(descriptor);
+        while (_delayed.TryDequeue(out var accepted))
+            accepted.Close();
     }
 
     private void Accept(Port port)
@@ -133,8 +134,8 @@ internal sealed class Acceptor : IDisposable
 
                 if (!port.Socket.TryAccept(out var accepted))
                     return;
-                if (!(listener.IsInProcess ? ListeningSocket.IsFromThisProcess(accepted) : Admits(accepted)))
-                    TcpSocket.Close(accepted.Descriptor);
+                if (!(listener.IsInProcess ? OwnConnections.Include(accepted) : Admits(accepted)))
+                    accepted.Close();
                 else if (IsOfClients(listener)
                     && Quotas.Rates.ExceededBy(accepted.Client.Address, _loop!.Steady) is { } rate)
                     Throttle(accepted, rate);
@@ -196,12 +197,12 @@ internal sealed class Acceptor : IDisposable
 
         if (_delayed.Count == MaxDelayed)
         {
-            TcpSocket.Close(accepted.Descriptor);
+            accepted.Close();
             return;
         }
 
-        _delayed.Enqueue(accepted.Descriptor);
-        _loop!.Schedule(_loop.Steady + AddressRates.WindowMs, () => TcpSocket.Close(_delayed.Dequeue()));
+        _delayed.Enqueue(accepted);
+        _loop!.Schedule(_loop.Steady + AddressRates.WindowMs, () => _delayed.Dequeue().Close());
     }
 
     private void Route(Accepted accepted, BrokerListener listener)
@@ -225,7 +226,7 @@ internal sealed class Acceptor : IDisposable
     {
         var index = (int)(_accepted++ % _network!.Loops.Count);
         var loop = _network.Loops[index];
-        var tcp = new TcpTransport(loop, accepted.Descriptor, accepted.Client, accepted.Local);
+        var tcp = accepted.TransportOn(loop);
         var connection = new Connection(
             listener.Protocol.UsesTls ? _tls!.Accept(tcp, loop, listener) : tcp, listener, _network.Resources[index],
             _setup!);
@@ -249,8 +250,8 @@ internal sealed class Acceptor : IDisposable
     private void Pause(Port port)
     {
         _pauses++;
-        _loop!.Change(port.Socket.Descriptor, 0);
-        _loop.Schedule(_loop.Steady + PauseMs, () => _loop.Change(port.Socket.Descriptor, Epoll.Readable));
+        port.Socket.SetPaused(_loop!, isPaused: true);
+        _loop!.Schedule(_loop.Steady + PauseMs, () => port.Socket.SetPaused(_loop, isPaused: false));
     }
 
     private void CloseExcessPeriodically()
@@ -278,7 +279,7 @@ internal sealed class Acceptor : IDisposable
         return true;
     }
 
-    private sealed record Port(Acceptor Acceptor, ListeningSocket Socket, BrokerListener Listener) : IWatched
+    private sealed record Port(Acceptor Acceptor, IListeningSocket Socket, BrokerListener Listener) : IWatched
     {
         public void OnReady(uint ready) => Acceptor.Accept(this);
     }

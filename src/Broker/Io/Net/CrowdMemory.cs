@@ -28,7 +28,8 @@ internal sealed partial class CrowdMemory
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         try
         {
-            _ = malloc_trim(0);
+            if (OperatingSystem.IsLinux())
+                _ = malloc_trim(0);
         }
         catch (EntryPointNotFoundException)
         {

@@ -2,20 +2,16 @@ using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
-using Millrace.Base;
 using Millrace.Broker.Io.Linux;
 using static Millrace.Broker.Io.Net.TcpSocket;
 
 namespace Millrace.Broker.Io.Net;
 
-/// <summary>An accepted, non-blocking connection. The owner must close it.</summary>
-internal readonly record struct Accepted(int Descriptor, IPEndPoint Client, IPEndPoint Local);
-
 /// <summary>
 /// A listening TCP socket on a raw descriptor, because .NET's state for each accepted socket takes more memory than the
 /// connection itself.
 /// </summary>
-internal sealed unsafe partial class ListeningSocket : IDisposable
+internal sealed unsafe partial class ListeningSocket : IListeningSocket
 {
     private const int NonBlockingCloseOnExec = 0x800 | 0x80000;
     private const int ReuseAddress = 2;
@@ -24,7 +20,8 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
     private const int IPv6Level = 41;
     private const int IPv6Only = 26;
 
-    private ListeningSocket(IPEndPoint address, bool isDualStack)
+    /// <exception cref="SocketException">The address cannot be bound.</exception>
+    public ListeningSocket(IPEndPoint address, bool isDualStack)
     {
         var bound = isDualStack ? new IPEndPoint(IPAddress.IPv6Any, address.Port) : address;
         var isV6 = bound.AddressFamily == AddressFamily.InterNetworkV6;
@@ -48,46 +45,7 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
 
     public int Descriptor { get; }
 
-    /// <summary>The bound address, with the assigned port if 0 was requested.</summary>
     public IPEndPoint Address { get; }
-
-    /// <summary>
-    /// Binds the address; connections are refused until <see cref="Listen"/>. With <paramref name="isDualStack"/>, a
-    /// wildcard address serves IPv4 and IPv6, as in Java, or only its own family where the other is unavailable.
-    /// </summary>
-    /// <exception cref="SocketException">The address cannot be bound.</exception>
-    public static ListeningSocket Bind(IPEndPoint address, bool isDualStack, Action<Notice> log)
-    {
-        if (!isDualStack || !BrokerListener.IsWildcard(address.Address))
-            return new ListeningSocket(address, isDualStack: false);
-        try
-        {
-            return new ListeningSocket(address, isDualStack: true);
-        }
-        catch (SocketException failure)
-        {
-            var socket = new ListeningSocket(address, isDualStack: false);
-            if (failure.SocketErrorCode == SocketError.AddressAlreadyInUse)
-                log($"{address.As("address")} serves only its own IP version: the other version's port is in use.");
-            return socket;
-        }
-    }
-
-    /// <summary>Whether this process holds the client's end of the connection.</summary>
-    public static bool IsFromThisProcess(Accepted accepted)
-    {
-        // The client's descriptor is nearly always just below the accepted one, which saves the listing.
-        for (var descriptor = accepted.Descriptor - 1; descriptor >= 0; descriptor--)
-        {
-            if (IsClient(descriptor))
-                return true;
-        }
-
-        return OpenFiles.Descriptors().Any(IsClient);
-
-        bool IsClient(int descriptor) =>
-            accepted.Client.Equals(LocalOf(descriptor)) && accepted.Local.Equals(PeerOf(descriptor));
-    }
 
     /// <summary>What an operator can do about a failure of <see cref="TryAccept"/>.</summary>
     public static string RemedyFor(Win32Exception failure) => failure.NativeErrorCode switch
@@ -102,10 +60,6 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
         or Errno.TimedOut or Errno.NetworkDown or Errno.NetworkUnreachable or Errno.NoNetwork or Errno.HostDown
         or Errno.HostUnreachable or Errno.Protocol or Errno.NoProtocolOption or Errno.NotSupported;
 
-    /// <summary>
-    /// Sets the buffer sizes of accepted sockets. Call before <see cref="Listen"/>, because the TCP handshake bounds
-    /// them.
-    /// </summary>
     public void SetBuffers(int sendBytes, int receiveBytes)
     {
         if (receiveBytes >= 0)
@@ -116,8 +70,10 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
 
     public void Listen(int backlog) => Check(listen(Descriptor, backlog));
 
-    /// <summary>False when no connection waits, or the next one has failed already.</summary>
-    /// <exception cref="Win32Exception">The process or the system lacks resources.</exception>
+    public void Watch(Loop loop, IWatched watcher) => loop.Watch(Descriptor, watcher, Epoll.Readable);
+
+    public void SetPaused(Loop loop, bool isPaused) => loop.Change(Descriptor, isPaused ? 0 : Epoll.Readable);
+
     public bool TryAccept(out Accepted accepted)
     {
         accepted = default;

@@ -18,9 +18,10 @@ internal sealed class NetworkLoops : IDisposable
 
     public NetworkLoops(BrokerSettings settings, Action<Notice> log, int count, string name)
     {
-        Loops = [.. Enumerable.Range(0, count).Select(i => new Loop($"{name}-{i}", log))];
+        Loops = [.. Enumerable.Range(0, count).Select(i => new Loop($"{name}-{i}", log, settings.IsPortable))];
         Resources = [.. Loops.Select(loop => new LoopResources(
-            loop, ReceiveBytes, MappedMemory.Allocate, new FileLoans(OpenFiles.ToLendPerLoop, MinSendFileBytes))
+            loop, ReceiveBytes, settings.IsPortable ? LoopResources.OnHeap : MappedMemory.Allocate,
+            new FileLoans(OpenFiles.ToLendPerLoop, MinSendFileBytes))
         {
             Requests = MemoryBudget.Of(settings[BrokerConfigs.QueuedMaxRequestBytes], count),
             Responses = MemoryBudget.Of(settings[BrokerConfigs.QueuedMaxResponseBytes], count),

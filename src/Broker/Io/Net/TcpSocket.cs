@@ -101,16 +101,21 @@ internal static unsafe partial class TcpSocket
         return getpeername(descriptor, address, &size) == 0 ? EndPointOf(address) : null;
     }
 
-    /// <summary>Reads a sockaddr. The IPv4 clients of a dual-stack socket get their IPv4 form.</summary>
+    /// <summary>Reads a sockaddr, also on macOS. Returns null unless it is of IP.</summary>
     public static IPEndPoint? EndPointOf(byte* sockaddr)
     {
-        var family = *(ushort*)sockaddr;
-        if (family is not (InterNetwork or InterNetworkV6))
-            return null;
-        var address = new SocketAddress(
-            family == InterNetwork ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6, AddressBytes);
+        // A SocketAddress has the layout of this system, whose numbers for the families may not be Linux's.
+        var address = new SocketAddress(AddressFamily.InterNetworkV6, AddressBytes);
         new Span<byte>(sockaddr, AddressBytes).CopyTo(address.Buffer.Span);
-        var end = (IPEndPoint)new IPEndPoint(IPAddress.Any, 0).Create(address);
+        return address.Family is AddressFamily.InterNetwork or AddressFamily.InterNetworkV6
+            ? Unmapped(new IPEndPoint(IPAddress.Any, 0).Create(address))
+            : null;
+    }
+
+    /// <summary>Gives the IPv4 clients of a dual-stack socket their IPv4 form.</summary>
+    public static IPEndPoint Unmapped(EndPoint endPoint)
+    {
+        var end = (IPEndPoint)endPoint;
         return end.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(end.Address.MapToIPv4(), end.Port) : end;
     }
 

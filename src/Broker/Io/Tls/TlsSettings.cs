@@ -147,7 +147,12 @@ internal sealed class TlsSettings
                 : throw stores.Wrong(
                     TlsConfigs.CipherSuites, $"{name} is no cipher suite. Give names such as TLS_AES_256_GCM_SHA384"))
             .ToList();
-        return suites.Count > 0 && OperatingSystem.IsLinux() ? new CipherSuitesPolicy(suites) : null;
+        if (suites.Count == 0)
+            return null;
+        return OperatingSystem.IsWindows()
+            ? throw stores.Wrong(TlsConfigs.CipherSuites,
+                "Windows chooses the cipher suites for all programs. Remove this setting, and use its group policy")
+            : new CipherSuitesPolicy(suites);
     }
 
     private SslServerAuthenticationOptions Server(

@@ -17,7 +17,11 @@ internal sealed partial record DumpProgram(string File, int Major)
     [
         ("/usr/lib/postgresql", "*"), ("/usr", "pgsql-*"), ("/usr/local", "pgsql*"),
         ("/opt/homebrew/opt", "postgresql*"), ("/opt/homebrew/opt", "libpq*"),
+        (@"C:\Program Files\PostgreSQL", "*"),
     ];
+
+    /// <summary>Windows' sockets need SystemRoot.</summary>
+    private static readonly string[] KeptVariables = ["PATH", "LD_LIBRARY_PATH", "SystemRoot"];
 
     private static readonly ConcurrentDictionary<(string File, DateTime Written), int> Majors = [];
 
@@ -88,7 +92,8 @@ internal sealed partial record DumpProgram(string File, int Major)
             .SelectMany(it => Directory.GetDirectories(it.Parent, it.Pattern, new EnumerationOptions()))
             .Select(folder => Path.Combine(folder, "bin"))
             .Concat((Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator))
-            .Where(Path.IsPathFullyQualified).Select(folder => Path.Combine(folder, "pg_dump"));
+            .Where(Path.IsPathFullyQualified)
+            .Select(folder => Path.Combine(folder, OperatingSystem.IsWindows() ? "pg_dump.exe" : "pg_dump"));
     }
 
     /// <summary>Returns 0 for a file that does not run.</summary>
@@ -111,7 +116,7 @@ internal sealed partial record DumpProgram(string File, int Major)
     {
         var start = new ProcessStartInfo(file, arguments) { RedirectStandardOutput = true };
         start.RedirectStandardError = true;
-        foreach (var name in start.Environment.Keys.Except(["PATH", "LD_LIBRARY_PATH"]).ToList())
+        foreach (var name in start.Environment.Keys.Except(KeptVariables, StringComparer.OrdinalIgnoreCase).ToList())
             start.Environment.Remove(name);
         return Process.Start(start) ?? throw new IOException($"cannot start {file}");
     }

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Millrace.Base.Io;
 using Millrace.Protocol.Encryption;
 using SQLitePCL;
 
@@ -201,14 +202,7 @@ internal sealed class RowStore : IDisposable
     /// <summary>
     /// Creates a directory that only its owner can access, because stored rows include masked and excluded columns.
     /// </summary>
-    private static void CreatePrivate(string directory)
-    {
-        if (OperatingSystem.IsWindows())
-            Directory.CreateDirectory(directory);
-        else
-            Directory.CreateDirectory(
-                directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-    }
+    private static void CreatePrivate(string directory) => PrivateFiles.CreateDirectory(directory);
 
     private void Begin()
     {

@@ -30,15 +30,15 @@ internal sealed class CleanedSegment : ICleanedBatches, IDisposable
     private long _flushed;
     private TimeIndex.Entry _greatest = new(RecordBatch.NoTimestamp, 0);
 
-    public CleanedSegment(IDisk disk, string directory, Offset baseOffset, int indexIntervalBytes)
+    public CleanedSegment(PartitionLog log, Offset baseOffset)
     {
-        _disk = disk;
+        _disk = log.Disk;
         _baseOffset = baseOffset;
-        _indexIntervalBytes = indexIntervalBytes;
-        Path = $"{directory}/{baseOffset.Value:D20}";
+        _indexIntervalBytes = log.Settings.IndexIntervalBytes;
+        Path = $"{log.Directory}/{baseOffset.Value:D20}";
         NextOffset = baseOffset;
-        SwapFiles.Delete(disk, Path, SwapFiles.Cleaned);
-        _file = disk.Open(Path + ".log" + SwapFiles.Cleaned);
+        SwapFiles.Delete(_disk, Path, SwapFiles.Cleaned);
+        _file = log.OpenCleaned(Path + ".log" + SwapFiles.Cleaned);
     }
 
     /// <summary>The path of the segment's files, without suffix.</summary>

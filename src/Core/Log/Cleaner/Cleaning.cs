@@ -149,8 +149,7 @@ internal sealed class Cleaning : IDisposable
     {
         _inProgress = group;
         filter.RemovesExpired = IsFullyReplicated();
-        using var cleaned = new CleanedSegment(
-            _log.Disk, _log.Directory, group[0].BaseOffset, _log.Settings.IndexIntervalBytes)
+        using var cleaned = new CleanedSegment(_log, group[0].BaseOffset)
         {
             Encrypt = (batch, buffer) => _log.Settings.Encrypts ? _log.Encrypt(batch, buffer, _now) : batch,
             Space = _log.Space,

@@ -74,8 +74,7 @@ internal sealed class ErasurePass(PartitionLog log, Erasure erasure, OffsetMap m
         if (!changes)
             yield break;
 
-        using var cleaned = new CleanedSegment(
-            log.Disk, log.Directory, segment.BaseOffset, log.Settings.IndexIntervalBytes)
+        using var cleaned = new CleanedSegment(log, segment.BaseOffset)
         {
             Encrypt = (batch, buffer) => log.Settings.Encrypts ? log.Encrypt(batch, buffer, now) : batch,
             Space = log.Space,

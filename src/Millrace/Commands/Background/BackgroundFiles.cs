@@ -1,6 +1,8 @@
 using System.Text.Json;
+using Millrace.Base.Io;
 using Millrace.Broker.Io.Disk;
 using Millrace.Configuration;
+using Millrace.Demo;
 
 namespace Millrace.Commands.Background;
 
@@ -19,6 +21,9 @@ internal sealed class BackgroundFiles(ServerSettings settings)
     /// <summary>The one process that writes the state holds this file.</summary>
     public string Lock => Path.Combine(Folder, "up.lock");
 
+    /// <summary>Requests a clean shutdown on Windows, which has no signal for that.</summary>
+    public string StopRequest => Path.Combine(Folder, "up.stop");
+
     public string Sample => Path.Combine(Folder, "up.sample");
 
     public long LogLength => File.Exists(Log) ? new FileInfo(Log).Length : 0;
@@ -28,7 +33,8 @@ internal sealed class BackgroundFiles(ServerSettings settings)
     {
         try
         {
-            var state = JsonSerializer.Deserialize<BackgroundState>(File.ReadAllText(Path.Combine(Folder, StateName)));
+            var state = JsonSerializer.Deserialize<BackgroundState>(
+                BusyFiles.Retry(() => File.ReadAllText(Path.Combine(Folder, StateName))));
             return state?.Process is null ? null : state;
         }
         catch (Exception absent) when (absent is FileNotFoundException or DirectoryNotFoundException or JsonException)
@@ -44,10 +50,6 @@ internal sealed class BackgroundFiles(ServerSettings settings)
     public string LogAfter(long position)
     {
         const int MaxLines = 20;
-        if (!File.Exists(Log))
-            return "";
-        using var reader = new StreamReader(new FileStream(Log, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
-        reader.BaseStream.Position = position;
-        return string.Join('\n', reader.ReadToEnd().TrimEnd().Split('\n').TakeLast(MaxLines));
+        return File.Exists(Log) ? ChildProcess.EndOf(Log, position, MaxLines) : "";
     }
 }

@@ -38,6 +38,7 @@ internal sealed class BackgroundHost
     {
         var files = new BackgroundFiles(settings);
         using var owner = Hold(files);
+        File.Delete(files.StopRequest);
         var host = new BackgroundHost(settings, files);
         files.WriteState(host._state);
         var code = ServerCommand.Run(() => settings, host.ServeAsync);
@@ -72,7 +73,7 @@ internal sealed class BackgroundHost
             HttpUrl = $"{(_settings.HttpPort.TlsListener is null ? "http" : "https")}://{Reachable(server.Http)}",
             Sql = server.Sql is null ? null : Reachable(server.Sql),
         };
-        while (!server.Stopped.IsCancellationRequested && !server.Left.IsCompleted && File.Exists(_files.Lock))
+        while (!server.Stopped.IsCancellationRequested && !server.Left.IsCompleted && IsWanted())
         {
             Store(WithConnectors(server));
             await Task.WhenAny(Task.Delay(WatchInterval, server.Stopped), server.Left);
@@ -82,6 +83,8 @@ internal sealed class BackgroundHost
         Store(WithConnectors(server) with { Phase = BackgroundPhase.Stopping });
         return ExitCode.Success;
     }
+
+    private bool IsWanted() => File.Exists(_files.Lock) && !File.Exists(_files.StopRequest);
 
     private BackgroundState WithConnectors(EmbeddedServer server)
     {

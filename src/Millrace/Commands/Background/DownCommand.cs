@@ -53,7 +53,9 @@ internal static class DownCommand
         }
 
         var process = state.Process;
-        if (!process.TryTerminate() && process.IsRunning())
+        if (OperatingSystem.IsWindows())
+            await File.WriteAllTextAsync(files.StopRequest, "");
+        else if (!process.TryTerminate() && process.IsRunning())
             return Failure.Lines($"Cannot stop process {process.Id}. Run this as its user.", ExitCode.NotAllowed);
         await BackgroundWait.UntilAsync(() => !process.IsRunning(), "stopping", files);
         if (files.ReadState() is not { ExitCode: ExitCode.Success })

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Millrace.Base.Config;
+using Millrace.Base.Io;
 using Millrace.Broker.Io.Disk;
 using Millrace.Configuration;
 using Millrace.Core.Configs;
@@ -55,8 +56,8 @@ internal sealed class ServerLaunch(ServerSettings settings)
         var defaults = given is null ? Compatibility.Newest : settings.Broker.Compatibility;
         try
         {
-            SecuredStart.CreatePrivateDirectory(Files.Folder);
-            File.AppendAllText(Files.Log, "");
+            PrivateFiles.CreateDirectory(Files.Folder); // It has the databases' passwords and rows.
+            File.Open(Files.Log, FileMode.Append, FileAccess.Write, FileShare.ReadWrite).Dispose();
             if (isNew || given?.Origin == DefaultsOption)
                 RememberedDefaults.Write(Files.Folder, defaults);
         }
@@ -75,6 +76,7 @@ internal sealed class ServerLaunch(ServerSettings settings)
         var start = BackgroundProcess.StartInfo(arguments, Files.Log);
         if (programs is not null)
             start.Environment["PATH"] = $"{programs}{Path.PathSeparator}{Environment.GetEnvironmentVariable("PATH")}";
+        using var log = start.StandardOutputHandle;
         using var host = Process.Start(start)!;
         await BackgroundWait.UntilAsync(
             () => host.HasExited || Running() is { Phase: BackgroundPhase.Serving }, "starting", Files);
@@ -103,7 +105,7 @@ internal sealed class ServerLaunch(ServerSettings settings)
         if (server.Sql is not null && server.Sql != $"127.0.0.1:{usual.Sql}")
             variables.Add($"MILLRACE_SQL_ADDRESS={server.Sql}");
         if (variables.Count > 0)
-            yield return $"Other commands need: export {string.Join(' ', variables)}";
+            yield return $"Other commands need: {Assignments(variables)}";
     }
 
     /// <summary>What the log says about the settings.</summary>
@@ -111,6 +113,11 @@ internal sealed class ServerLaunch(ServerSettings settings)
     public static IEnumerable<string> Warnings(BackgroundState server, ServerSettings applied) =>
         applied.Notices.Concat(SecurityProfile.Warnings(applied))
             .Concat(server.Sql is null && applied.SqlPort is { } wanted ? [SqlPortReader.Busy(wanted.Address)] : []);
+
+    /// <summary>The command that sets variables, each given as NAME=VALUE, in this system's usual shell.</summary>
+    private static string Assignments(List<string> variables) => OperatingSystem.IsWindows()
+        ? string.Join("; ", variables.Select(it => it.Split('=', 2)).Select(it => $"$env:{it[0]}='{it[1]}'"))
+        : $"export {string.Join(' ', variables)}";
 
     private BackgroundState? Running() => Files.ReadState() is { } state && state.Process.IsRunning() ? state : null;
 }

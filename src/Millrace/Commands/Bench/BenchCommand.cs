@@ -26,6 +26,8 @@ internal static class BenchCommand
     /// <summary>Runs a benchmark, and turns a failure into one line on stderr and an exit code.</summary>
     public static int Run(Func<int> bench)
     {
+        if (!OperatingSystem.IsLinux())
+            return Failure.Usage("millrace bench needs Linux, whose system calls it measures with. Run it there.");
         try
         {
             return bench();

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Millrace.Base.Io;
 using Millrace.Commands.Answers;
 using Millrace.Commands.Cdc;
 using Millrace.Commands.ConnectApi;
@@ -54,7 +55,7 @@ internal sealed class PipelineServer
                 return await CallAsync(result, null, null, action);
             if (result.GetValue<string?>("--http") is not null)
                 throw new UsageException("Give --data or --http, not both.");
-            SecuredStart.CreatePrivateDirectory(data);
+            PrivateFiles.CreateDirectory(data);
             var address = Path.Combine(data, AddressFile);
             await using var owner = TryLock(Path.Combine(data, LockFile));
             if (owner is null)

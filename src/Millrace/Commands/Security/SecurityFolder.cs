@@ -3,7 +3,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Millrace.Broker.Io.Linux;
+using Millrace.Base.Io;
 using Millrace.Configuration;
 using Millrace.Credentials.Certificates;
 
@@ -19,7 +19,7 @@ internal sealed class SecurityFolder(string path)
     private const int MaxNameLength = 64;
     private const string ServerUsage = "1.3.6.1.5.5.7.3.1";
     private const string ClientUsage = "1.3.6.1.5.5.7.3.2";
-    private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const UnixFileMode Public = PrivateFiles.OfOwner | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
     public string Path { get; } = System.IO.Path.GetFullPath(path);
 
@@ -52,18 +52,14 @@ internal sealed class SecurityFolder(string path)
     public static void Write(string file, string text, bool isPublic = false)
     {
         var fresh = $"{file}.{Guid.NewGuid():N}";
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = isPublic ? Private | UnixFileMode.GroupRead | UnixFileMode.OtherRead : Private;
-        using (var stream = new FileStream(fresh, options))
+        using (var stream = PrivateFiles.Open(fresh, FileMode.CreateNew, isPublic ? Public : PrivateFiles.OfOwner))
         {
             stream.Write(Encoding.UTF8.GetBytes(text));
-            stream.Flush();
-            Native.Fdatasync(stream.SafeFileHandle);
+            StableStorage.Flush(stream.SafeFileHandle, fresh);
         }
 
-        System.IO.File.Move(fresh, file, overwrite: true);
-        Native.FsyncDirectory(System.IO.Path.GetDirectoryName(file)!);
+        BusyFiles.Replace(fresh, file);
+        StableStorage.FlushDirectory(System.IO.Path.GetDirectoryName(file)!);
     }
 
     public string File(string name) => System.IO.Path.Combine(Path, name);

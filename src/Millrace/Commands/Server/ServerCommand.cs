@@ -267,6 +267,8 @@ internal static class ServerCommand
         var data = settings.Broker[LogDirConfigs.Directories];
         Log.Line(Notice.Info($"serving {data.As("data")}; connectors from files: "
             + $"{settings.Connectors.Count.As("settings_connectors_count")}"));
+        if (settings.Broker.IsPortable)
+            Log.Line(Notice.Info("using the portable back end, which is meant for development"));
         foreach (var listener in node.Listeners.Skip(1))
             Log.Line(Notice.Info($"listening on {listener.Name.As("listener")}://{listener.Address.As("at")}"));
         foreach (var warning in SecurityProfile.Warnings(settings)
