@@ -61,7 +61,7 @@ internal sealed partial class ChildProcess : IAsyncDisposable
         };
 
         // The program would take the test run's own variables, such as KAFKA_PEERS, for settings.
-        foreach (var name in start.Environment.Keys.Where(key => key.Split('_')[0] is "MILLRACE" or "KAFKA").ToList())
+        foreach (var name in start.Environment.Keys.Where(IsOfTestRun).ToList())
             start.Environment.Remove(name);
 
         // ./test charges the program's CPU time to the running test of this class.
@@ -144,6 +144,10 @@ internal sealed partial class ChildProcess : IAsyncDisposable
         source.CancelAfter(Patience.Limit);
         return source;
     }
+
+    /// <summary>MILLRACE_IO_BACKEND is meant as a setting: it chooses the back end of every test's servers.</summary>
+    private static bool IsOfTestRun(string variable) =>
+        variable.Split('_')[0] is "MILLRACE" or "KAFKA" && variable != "MILLRACE_IO_BACKEND";
 
     /// <summary>A thread that is stopped, or waits for the disk and stops before it learns the outcome.</summary>
     private static bool IsStill(string task)

@@ -68,6 +68,7 @@ public sealed class Projects
                 "Microsoft.Extensions.Hosting.Systemd", "Microsoft.IdentityModel.JsonWebTokens", "Spectre.Console",
                 "System.CommandLine", "YamlDotNet",
             ]),
+        ["Aspire"] = ([], ["Aspire.Hosting.PostgreSQL"]),
         ["Testing"] = (["Broker"], [.. ProtocolPackages, .. CredentialPackages]),
     };
 
