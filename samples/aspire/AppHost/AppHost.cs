@@ -9,7 +9,7 @@ IResourceBuilder<IResourceWithConnectionString> shop = builder.Configuration["Co
 
 var events = builder.AddMillrace("events").WithStream(shop);
 
-builder.AddProject<Projects.Shipping>("shipping")
+builder.AddDotnetProject("shipping", "../Shipping/Shipping.csproj")
     .WithHttpEndpoint()
     .WithReference(events)
     .WaitFor(events);

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Text.RegularExpressions;
+using Millrace.Base.Io;
 using Millrace.Connect.Config;
 using Millrace.Credentials.Certificates;
 
@@ -85,8 +86,8 @@ internal sealed partial class DriverSettings
         if (Socket is null)
         {
             Set("Tcp Keepalive", "true");
-            Set("Tcp Keepalive Time", "30");
-            Set("Tcp Keepalive Interval", "10");
+            Set("Tcp Keepalive Time", TcpProbes.AreTunable ? "30" : "0");
+            Set("Tcp Keepalive Interval", TcpProbes.AreTunable ? "10" : "0");
         }
         DefaultSchema = _url.Take("currentSchema")?.Split(',')[0].Trim() is { Length: > 0 } schema
             ? schema is ['"', .. var exact, '"'] ? exact : schema.ToLowerInvariant() : null;

@@ -1,3 +1,4 @@
+using Millrace.Base.Io;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Runtime;
@@ -133,7 +134,7 @@ internal sealed record PostgresEndpoint(string Host, int Port, string User, stri
     /// those for both kinds of connection.</summary>
     public string NpgsqlSettings(string applicationName, int timeoutSeconds)
     {
-        var probes = TcpKeepAlive && !IsUnixSocket;
+        var probes = TcpKeepAlive && !IsUnixSocket && TcpProbes.AreTunable;
 
         // Npgsql would take a missing password from the server's own variables and home directory.
         var lacksPassword = Password.Length == 0;

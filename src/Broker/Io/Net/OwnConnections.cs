@@ -1,18 +1,28 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using static System.Buffers.Binary.BinaryPrimitives;
 
 namespace Millrace.Broker.Io.Net;
 
 /// <summary>Tells the connections of this process to its private IPv4 loopback ports from those of others.</summary>
 internal static partial class OwnConnections
 {
-    private const int InterNetwork = 2;
     private const int ConnectionsWithOwners = 4; // TCP_TABLE_OWNER_PID_CONNECTIONS
     private const int InsufficientBuffer = 122;
+    private const int Established = 5;
+
+    /// <summary>MIB_TCPROW_OWNER_PID and MIB_TCP6ROW_OWNER_PID. A dual-stack socket may be in either table.</summary>
+    private static readonly RowLayout[] Layouts =
+    [
+        new(AddressFamily.InterNetwork, Bytes: 24, LocalAddress: 4..8, LocalPort: 8, RemotePort: 16, State: 0),
+        new(AddressFamily.InterNetworkV6, Bytes: 56, LocalAddress: 0..16, LocalPort: 20, RemotePort: 44, State: 48),
+    ];
 
     /// <summary>Whether this process holds the client's end of the connection.</summary>
-    public static bool Include(Accepted accepted) =>
-        OperatingSystem.IsWindows() ? IsInTcpTable(accepted) : HasDescriptor(accepted);
+    public static bool Include(Accepted accepted) => OperatingSystem.IsWindows()
+        ? Layouts.Any(layout => IsInTcpTable(accepted, layout))
+        : HasDescriptor(accepted);
 
     private static bool HasDescriptor(Accepted accepted)
     {
@@ -29,37 +39,39 @@ internal static partial class OwnConnections
             && accepted.Local.Equals(TcpSocket.PeerOf(descriptor));
     }
 
-    private static bool IsInTcpTable(Accepted accepted)
+    private static bool IsInTcpTable(Accepted accepted, RowLayout layout)
     {
         var table = Array.Empty<byte>();
         var size = 0;
         int error;
-        while ((error = GetExtendedTcpTable(table, ref size, 0, InterNetwork, ConnectionsWithOwners, 0))
+        while ((error = GetExtendedTcpTable(table, ref size, 0, layout.Family, ConnectionsWithOwners, 0))
             == InsufficientBuffer)
             table = new byte[size *= 2]; // Connections may be added before the next call.
-        if (error != 0)
-            return false;
 
-        // The number of rows precedes them.
-        foreach (var row in MemoryMarshal.Cast<byte, TcpRow>(table.AsSpan(sizeof(int)))[..BitConverter.ToInt32(table)])
+        // The number of rows precedes them, and each ends with its process's id.
+        var rows = error == 0 ? BitConverter.ToInt32(table) : 0;
+        for (var i = 0; i < rows; i++)
         {
-            if (row.ProcessId == Environment.ProcessId
-                && accepted.Client.Equals(EndPointOf(row.LocalAddress, row.LocalPort))
-                && accepted.Local.Equals(EndPointOf(row.RemoteAddress, row.RemotePort)))
+            var row = table.AsSpan(sizeof(int) + (i * layout.Bytes), layout.Bytes);
+            var local = new IPEndPoint(
+                new IPAddress(row[layout.LocalAddress]), ReadUInt16BigEndian(row[layout.LocalPort..]));
+            var owner = BitConverter.ToInt32(row[^sizeof(int)..]);
+
+            // Windows names the owner of every established connection, and Wine that of none.
+            var isOwnerUnknown = owner == 0 && BitConverter.ToInt32(row[layout.State..]) == Established;
+            if ((owner == Environment.ProcessId || isOwnerUnknown)
+                && accepted.Client.Equals(TcpSocket.Unmapped(local))
+                && accepted.Local.Port == ReadUInt16BigEndian(row[layout.RemotePort..]))
                 return true;
         }
 
         return false;
     }
 
-    private static IPEndPoint EndPointOf(uint address, uint port) =>
-        new(address, (ushort)IPAddress.NetworkToHostOrder((short)port));
-
     [LibraryImport("iphlpapi")]
     private static partial int GetExtendedTcpTable(
-        Span<byte> table, ref int size, int isSorted, int family, int tableClass, int reserved);
+        Span<byte> table, ref int size, int isSorted, AddressFamily family, int tableClass, int reserved);
 
-    /// <summary>MIB_TCPROW_OWNER_PID.</summary>
-    private readonly record struct TcpRow(
-        uint State, uint LocalAddress, uint LocalPort, uint RemoteAddress, uint RemotePort, int ProcessId);
+    private sealed record RowLayout(
+        AddressFamily Family, int Bytes, Range LocalAddress, int LocalPort, int RemotePort, int State);
 }

@@ -5,6 +5,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Millrace.Base.Io;
 using Millrace.Connect.Runtime;
 using Millrace.Protocol.Sasl;
 
@@ -45,7 +46,7 @@ internal sealed class ReplicationConnection : IAsyncDisposable
         if (IsLocal)
             socket.ReceiveBufferSize = LocalReceiveBytes;
         socket.NoDelay = true;
-        if (!endpoint.TcpKeepAlive)
+        if (!endpoint.TcpKeepAlive || !TcpProbes.AreTunable)
             return;
         const SocketOptionLevel Tcp = SocketOptionLevel.Tcp;
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
