@@ -256,7 +256,6 @@ public sealed class Node : IDisposable
         Func<NodeTls, Action<Notice>, MemberProcess>? startMember, Action<Notice> log, Action<Notice>? trace,
         LoginParts? logins = null, Lazy<IRecordValidator>? validator = null, IRemoteStore? remoteStore = null)
     {
-        settings.IsPortable |= !OperatingSystem.IsLinux();
         var problems = new NodeProblems();
         log = problems.Watch(log);
         logins ??= new LoginParts(settings, newValidator: null, log);

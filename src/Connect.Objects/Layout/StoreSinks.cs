@@ -43,7 +43,8 @@ public sealed class FileSink() : ObjectSink("file.compression.type")
     private static readonly PathSetting StoreUrl = new(Own, "store.url", "",
         $"The directory, which {AllowedDirectories.Setting} must allow.",
         new ConfigRule("must be an absolute path or a file:/// URL", text => !text.Any(char.IsControl)
-            && (text is "" || Path.IsPathFullyQualified(text) || text.StartsWith("file:///", StringComparison.Ordinal))))
+            && (text is "" || Path.IsPathFullyQualified(text)
+                || text.StartsWith("file:///", StringComparison.Ordinal))))
     { Required = true };
 
     private protected override IEnumerable<ConfigDefinition> StoreProperties => Own;

@@ -54,10 +54,13 @@ internal sealed partial class RestoredDirectory(ServerSettings settings) : IRest
     {
         RequireEmpty();
         SecuredStart.CreateDataDirectories(settings);
+
+        // A marker is deleted while it is held. On Unix, only FileShare.None is an exclusive lock.
+        var share = OperatingSystem.IsWindows() ? FileShare.Delete : FileShare.None;
         foreach (var path in _paths)
         {
             Directory.CreateDirectory(path);
-            _markers.Add(new(Path.Combine(path, Marker), FileMode.OpenOrCreate, FileAccess.Write, FileShare.None));
+            _markers.Add(new(Path.Combine(path, Marker), FileMode.OpenOrCreate, FileAccess.Write, share));
             new FileDisk(path).FlushDirectory("");
             foreach (var entry in Entries(path).ToList())
             {

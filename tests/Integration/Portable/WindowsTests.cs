@@ -102,7 +102,7 @@ public sealed class WindowsTests(Wine wine) : IClassFixture<Wine>
     }
 
     [Fact]
-    public async Task ADirectoryIsBackedUpToADrive()
+    public async Task ANodeIsBackedUpToADriveAndRestored()
     {
         var store = Directory.CreateDirectory(wine.NewPath());
         var secret = wine.NewPath();
@@ -115,7 +115,11 @@ public sealed class WindowsTests(Wine wine) : IClassFixture<Wine>
         using var response = await http.PostAsync($"http://{server.Http}/backup", null, Cancellation);
 
         Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync(Cancellation));
-        Assert.NotEmpty(store.GetFiles("*", SearchOption.AllDirectories));
+        await server.Kill();
+        var restored = wine.NewPath();
+        var (code, output) = await wine.RunAsync([], "restore", $"file:///Z:{store}", "--data", $"Z:{restored}");
+        Assert.True(code == 0, output);
+        Assert.True(File.Exists($"{restored}/meta.properties"), output);
     }
 
     [Fact]
