@@ -21,7 +21,7 @@ internal sealed class DatabaseStream(MillraceResource server, IResourceWithConne
     public async Task StartAsync(IServiceProvider services, CancellationToken cancellation)
     {
         var log = services.GetRequiredService<ResourceLoggerService>().GetLogger(server);
-        using var http = NewClient(Timeout.InfiniteTimeSpan);
+        using var http = NewClient(services, Timeout.InfiniteTimeSpan);
         var source = await database.GetConnectionStringAsync(cancellation);
         using var created =
             await http.PostAsJsonAsync("pipelines", new { name = Name, source, target = "topics" }, cancellation);
@@ -32,7 +32,8 @@ internal sealed class DatabaseStream(MillraceResource server, IResourceWithConne
         if (server.Annotations.OfType<DataDirectory>().Single().IsTemporary && !_isDeletedAtStop)
         {
             _isDeletedAtStop = true;
-            services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(() => Delete(log));
+            services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping
+                .Register(() => Delete(services, log));
         }
 
         var status = await http.GetFromJsonAsync<JsonObject>($"pipelines/{Name}?wait=true", cancellation);
@@ -40,9 +41,9 @@ internal sealed class DatabaseStream(MillraceResource server, IResourceWithConne
             throw Failure(log, $"it is {status?["state"]}: {status?["problem"]}");
     }
 
-    private void Delete(ILogger log)
+    private void Delete(IServiceProvider services, ILogger log)
     {
-        using var http = NewClient(DeleteTimeout);
+        using var http = NewClient(services, DeleteTimeout);
         try
         {
             using var request = new HttpRequestMessage(HttpMethod.Delete, $"pipelines/{Name}");
@@ -61,6 +62,11 @@ internal sealed class DatabaseStream(MillraceResource server, IResourceWithConne
         return new($"{server.Name} cannot stream the database {Name}: {reason}");
     }
 
-    private HttpClient NewClient(TimeSpan timeout) =>
-        new() { BaseAddress = new Uri(server.HttpEndpoint.Url), Timeout = timeout };
+    private HttpClient NewClient(IServiceProvider services, TimeSpan timeout)
+    {
+        var http = services.GetRequiredService<IHttpClientFactory>().CreateClient();
+        http.BaseAddress = new Uri(server.HttpEndpoint.Url);
+        http.Timeout = timeout;
+        return http;
+    }
 }

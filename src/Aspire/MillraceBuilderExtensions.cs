@@ -56,6 +56,7 @@ public static class MillraceBuilderExtensions
     {
         if (database.Resource is PostgresDatabaseResource { Parent: var postgres })
             builder.ApplicationBuilder.CreateResourceBuilder(postgres).WithArgs("-c", "wal_level=logical");
+        builder.ApplicationBuilder.Services.AddHttpClient();
         var stream = new DatabaseStream(builder.Resource, database.Resource);
         return builder.WaitFor(database)
             .OnResourceReady((_, ready, cancellation) => stream.StartAsync(ready.Services, cancellation));

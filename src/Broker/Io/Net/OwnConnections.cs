@@ -11,6 +11,7 @@ internal static partial class OwnConnections
     private const int ConnectionsWithOwners = 4; // TCP_TABLE_OWNER_PID_CONNECTIONS
     private const int InsufficientBuffer = 122;
     private const int Established = 5;
+    private const int SpareBytes = 4096; // for connections that are added between two calls
 
     /// <summary>MIB_TCPROW_OWNER_PID and MIB_TCP6ROW_OWNER_PID. A dual-stack socket may be in either table.</summary>
     private static readonly RowLayout[] Layouts =
@@ -46,7 +47,7 @@ internal static partial class OwnConnections
         int error;
         while ((error = GetExtendedTcpTable(table, ref size, 0, layout.Family, ConnectionsWithOwners, 0))
             == InsufficientBuffer)
-            table = new byte[size *= 2]; // Connections may be added before the next call.
+            table = new byte[size += SpareBytes];
 
         // The number of rows precedes them, and each ends with its process's id.
         var rows = error == 0 ? BitConverter.ToInt32(table) : 0;
