@@ -8,6 +8,9 @@ namespace Millrace.Clients.Conformance;
 public sealed class ConformanceRun : IAsyncDisposable
 {
     private const string Suite = "conformance";
+    private const string OfPortable =
+        "topics.create-errors | STEP upper and lower case differ | the two topics would share a directory";
+
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(12);
 
     private readonly DirectoryInfo _answers = Directory.CreateTempSubdirectory("millrace-conformance-");
@@ -29,6 +32,7 @@ public sealed class ConformanceRun : IAsyncDisposable
     internal static (string Step, bool IsOptional)[] Differences(string scenario) =>
     [
         .. File.ReadLines(Checkout.File("tests", "Clients", "Conformance", "differences.txt"))
+            .Concat(Environment.GetEnvironmentVariable("MILLRACE_IO_BACKEND") == "portable" ? [OfPortable] : [])
             .Where(line => line.StartsWith(scenario + " | ", StringComparison.Ordinal))
             .Select(line => line.Split(" | "))
             .Select(parts => (parts[1], parts[2].StartsWith("may differ", StringComparison.Ordinal))),
