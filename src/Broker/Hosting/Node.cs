@@ -59,7 +59,7 @@ public sealed class Node : IDisposable
         tls.Audit = _counted = new CountedAudit(audit ?? IAuditLog.None);
         _disks = [.. directories.Opened.Select(it => new NodeDisk(it, directories.Opened.Count, settings, log))];
         var directory = directories.Metadata;
-        _background = new Loop("background", log);
+        _background = new Loop("background", log, settings.IsPortable);
         _network = new NetworkLoops(settings, log);
         var dialers = new PeerDialers(process?.Machine.Settings, tls, _logins = logins, log);
         _parts = new BrokerParts(
@@ -283,7 +283,7 @@ public sealed class Node : IDisposable
                     tls.Of(listener.Name, listener.Protocol);
             }
 
-            acceptor = new Acceptor(listeners, log);
+            acceptor = new Acceptor(listeners, log, settings.IsPortable);
             process = startMember?.Invoke(tls, log);
             return new Node(
                 directories, acceptor, process, audit, tls, logins, settings, log, trace, validator, problems,
@@ -315,7 +315,11 @@ public sealed class Node : IDisposable
         _parts.StopCleaner();
         _disks.ForEach(disk => disk.StopFlusher());
         foreach (var (disk, dir) in _disks.Zip(_parts.Directories.Opened))
-            _parts.PrepareClose(dir, disk.Shared);
+        {
+            if (disk.Shared is { } shared)
+                _parts.PrepareClose(dir, shared);
+        }
+
         _parts.Close();
         _disks.ForEach(disk => disk.Dispose());
         foreach (var (disk, dir) in _disks.Zip(_parts.Directories.Opened).Where(it => !it.Second.IsOffline))

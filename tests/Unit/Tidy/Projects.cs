@@ -26,7 +26,7 @@ public sealed class Projects
         ["Registry"] = (["Client", "Schemas"], []),
         ["Testing.Registry"] = (["Registry", "Testing"], ["protobuf-net.Reflection"]),
         ["Testing.Sql"] = (["Streams", "Testing.Registry"], ["NodaTime", "SQLitePCLRaw.bundle_e_sqlite3"]),
-        ["Connect"] = (["Client", "Schemas", "Protocol"], []),
+        ["Connect"] = (["Client", "Schemas", "Protocol"], ["NodaTime"]),
         ["Connect.Postgres"] = (["Pipelines", "Connect", "ObjectStores"], ["Npgsql", "SQLitePCLRaw.bundle_e_sqlite3"]),
         ["Connect.Jdbc"] =
             (["Pipelines", "Connect", "ObjectStores", "Connect.SqlServer"], ["MySqlConnector", "Npgsql"]),
@@ -71,6 +71,7 @@ public sealed class Projects
                 "System.CommandLine", "YamlDotNet",
             ]),
         ["Testing"] = (["Broker", "Schemas"], [.. ProtocolPackages, .. CredentialPackages]),
+        ["Aspire"] = ([], ["Aspire.Hosting.PostgreSQL"]),
     };
 
     public static TheoryData<string> Rooms =>
@@ -124,7 +125,7 @@ public sealed class Projects
         string[] expected =
         [
             "[*.cs] dotnet_diagnostic.RS0030.severity = error",
-            "[src/{Protocol,Core,Broker}/Io/**.cs] dotnet_diagnostic.RS0030.severity = none",
+            "[src/{Base,Protocol,Core,Broker}/Io/**.cs] dotnet_diagnostic.RS0030.severity = none",
         ];
         Assert.Equal(expected, EditorConfig().Where(line => line.Contains("RS0030", StringComparison.Ordinal)));
     }
