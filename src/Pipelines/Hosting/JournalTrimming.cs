@@ -1,4 +1,5 @@
 using Millrace.Base;
+using Millrace.Client;
 using Millrace.Connect.Config;
 using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
@@ -26,7 +27,7 @@ internal sealed class JournalTrimming(IConnectors connectors, ConnectorConfig ca
     {
         while (true)
         {
-            await Task.Delay(Interval, cancellation);
+            await SharedTicks.NextAsync(Interval, cancellation); // A restart does not postpone a tick.
             try
             {
                 await TrimAsync(cancellation);

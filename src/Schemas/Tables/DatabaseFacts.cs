@@ -80,4 +80,8 @@ public sealed record ColumnFacts(int Id, string Name, string Type)
     /// <summary>The name of the domain of the column or of its elements, unless that is one over an array.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public NamedType? Domain { get; init; }
+
+    /// <summary>Whether a rule replaces its values, which then need not be of its type.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsMasked { get; init; }
 }

@@ -55,11 +55,11 @@ internal static class SourceMeanings
         return relation with { Database = database, Columns = [.. columns] };
     }
 
-    /// <summary>A column that arrives in another form than it is declared with, as a struct does, gets no name.
-    /// </summary>
+    /// <summary>A column that is masked or arrives in another form, as a struct does, gets no name.</summary>
     private static SqlType Declared(SqlType type, ColumnFacts column)
     {
-        var hasDeclaredForm = type.Leaf.Kind < TypeKind.Array && column.Type.EndsWith(']') == (type != type.Leaf);
+        var hasDeclaredForm = !column.IsMasked && type.Leaf.Kind < TypeKind.Array
+            && column.Type.EndsWith(']') == (type != type.Leaf);
         return !hasDeclaredForm ? type : type.Map(leaf => (column.Domain ?? column.Enum) is { } named
             ? leaf with { Declared = new(named.Schema, named.Name) } : leaf.AsDeclared());
     }

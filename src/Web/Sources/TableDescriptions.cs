@@ -127,6 +127,7 @@ internal sealed class TableDescriptions(DatabaseFacts facts)
         var labels = (table.Labels ?? []).Where(label => label.Type == element).ToList();
         return new ColumnFacts(column.Id, column.Name, column.Type)
         {
+            IsMasked = column.IsMasked,
             Collation = CollationOf(column.Collation ?? (element == "name" ? "pg_catalog.\"C\"" : null)),
             Enum = labels.Count > 0 && SqlNames.Split(element) is [var schema, var name]
                 ? new NamedType(schema, name)

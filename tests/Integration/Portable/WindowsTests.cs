@@ -48,7 +48,10 @@ public sealed class WindowsTests(Wine wine) : IClassFixture<Wine>
         Assert.Contains("<html", await http.GetStringAsync($"http://{_http}/ui", Cancellation));
 
         var state = JsonNode.Parse(await File.ReadAllTextAsync($"{_data}/up.json", Cancellation))!;
+        const string InUse = "A process has the directory open";
+        Assert.Contains(InUse, await RunAsync("log", "verify", $"Z:{_data}"));
         await wine.KillAsync((int)state["Process"]!["Id"]!);
+        Assert.DoesNotContain(InUse, await RunAsync("log", "verify", $"Z:{_data}"));
         await postgres.SqlAsync("shop", "INSERT INTO orders VALUES (101, 'päid', 5); DELETE FROM orders WHERE id = 1");
         Assert.Contains("The server is running.", await RunAsync(up));
 
@@ -61,6 +64,8 @@ public sealed class WindowsTests(Wine wine) : IClassFixture<Wine>
             Assert.Equal(203L, await views.CreateCommand("SELECT sum FROM sales").ExecuteScalarAsync(Cancellation));
         await RunAsync("pipeline", "wait", "shop_events");
         Assert.Equal(102, TopicReader.Read(_kafka, ["shop_events.public.orders"]).Count(it => it.Value is not null));
+        var first = await RunAsync("consume", "shop_events.public.orders", "--from-beginning", "--max", "1");
+        Assert.Contains("\"total\":2", first);
 
         await RunAsync("sql", "DROP SOURCE live CASCADE");
         await RunAsync("pipeline", "delete", "shop_events");

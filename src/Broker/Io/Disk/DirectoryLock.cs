@@ -1,11 +1,12 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Millrace.Base.Io;
 
 namespace Millrace.Broker.Io.Disk;
 
 /// <summary>
 /// Detects whether a process holds a data directory's <c>.lock</c> without taking it: even a brief attempt could make a
-/// concurrent start fail.
+/// concurrent start fail. Only Linux lists its locks, so other systems take that risk.
 /// </summary>
 internal static partial class DirectoryLock
 {
@@ -22,7 +23,9 @@ internal static partial class DirectoryLock
             return false;
         try
         {
-            if (!OperatingSystem.IsLinux() || !File.Exists(Locks) || InodeOf(path) is not { } inode)
+            if (!OperatingSystem.IsLinux())
+                return RefusesReaders(path);
+            if (!File.Exists(Locks) || InodeOf(path) is not { } inode)
                 return null;
 
             // 1: FLOCK  ADVISORY  WRITE 4711 08:01:131074 0 EOF
@@ -33,6 +36,19 @@ internal static partial class DirectoryLock
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return null;
+        }
+    }
+
+    private static bool RefusesReaders(string path)
+    {
+        try
+        {
+            File.OpenHandle(path, share: FileShare.ReadWrite | FileShare.Delete).Dispose();
+            return false;
+        }
+        catch (IOException failure) when (BusyFiles.IsLocked(failure))
+        {
+            return true;
         }
     }
 

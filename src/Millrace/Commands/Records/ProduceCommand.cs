@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using Confluent.Kafka;
-using Microsoft.Win32.SafeHandles;
 using Millrace.Commands.Answers;
 using Millrace.Commands.Options;
 using Millrace.Configuration;
@@ -201,7 +200,7 @@ internal static class ProduceCommand
     /// <summary>The percentage of standard input that has been read; empty unless it is a file.</summary>
     private static string ShareRead()
     {
-        using var input = new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read, bufferSize: 0);
+        using var input = new FileStream(Console.OpenStandardInputHandle(), FileAccess.Read, bufferSize: 0);
         return input is { CanSeek: true, Length: > 0 and var all } ? $", {100 * input.Position / all} % read" : "";
     }
 

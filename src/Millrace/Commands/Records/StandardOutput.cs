@@ -1,4 +1,3 @@
-using Microsoft.Win32.SafeHandles;
 using Millrace.Commands.Answers;
 
 namespace Millrace.Commands.Records;
@@ -16,7 +15,7 @@ internal static class StandardOutput
     {
         if (Terminal.Invocation is { } invocation)
             return new BufferedStream(invocation.Output, BufferSize);
-        var direct = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+        var direct = new FileStream(Console.OpenStandardOutputHandle(), FileAccess.Write, bufferSize: 0);
         return new BufferedStream(direct.CanSeek ? Terminal.OpenOutput() : direct, BufferSize);
     }
 }

@@ -64,6 +64,18 @@ public sealed class SourceTypeTests(TypedShop shop) : IClassFixture<TypedShop>
     }
 
     [Fact]
+    public async Task NpgsqlReadsMaskedColumnsAsText()
+    {
+        await using var source = NpgsqlDataSource.Create(shop.Connection);
+        await using var select = source.CreateCommand("SELECT address, days FROM logins ORDER BY address");
+        await using var reader = await select.ExecuteReaderAsync(Token);
+
+        Assert.True(await reader.ReadAsync(Token));
+
+        Assert.Equal(["***", "***"], [reader.GetString(0), reader.GetString(1)]);
+    }
+
+    [Fact]
     public async Task ParametersAreInferredAndKeysAreDescribed()
     {
         Assert.Equal(await DescribeAsync(shop.PostgresConnection), await DescribeAsync(shop.Connection));

@@ -34,8 +34,10 @@ public sealed class TypedShop(Servers servers) : IAsyncLifetime
         await servers.Postgres.SqlAsync(Database, ServedShop.Read("types.sql") + Objects);
         _server = await MillraceServer.Start("--sql", $"127.0.0.1:{Port}", "--compatibility", "0.7");
         await using var sql = await SqlOverPort.OpenAsync(Port);
-        await sql.RunAsync(
-            $"CREATE SOURCE typed FROM '{PostgresUrl}' FOR TABLES (things, addresses, moving); {Objects}; FLUSH");
+        await sql.RunAsync($"""
+            CREATE SOURCE typed FROM '{PostgresUrl}' FOR TABLES (things, addresses, moving, logins)
+              WITH (mask = 'logins.address,logins.days'); {Objects}; FLUSH
+            """);
     }
 
     public ValueTask DisposeAsync() => _server?.DisposeAsync() ?? ValueTask.CompletedTask;

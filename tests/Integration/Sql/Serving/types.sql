@@ -35,3 +35,5 @@ INSERT INTO addresses SELECT unnest('{::,::1,::2,::1.2.3.4,::ffff:0:1.2.3.4,1::,
     1::/16,1::1/16,0.0.0.0/0,10.0.0.0/8,10.0.0.0/16,10.1.0.0/8,10.0.0.2,10.0.0.10,9.255.0.0/9,200.1.1.1/1}'::inet[]);
 CREATE TABLE moving (id int PRIMARY KEY);
 CREATE TABLE earlier (id int PRIMARY KEY, state state, name citext, days daterange, address inet, few few);
+CREATE TABLE logins (id int PRIMARY KEY, address inet, days daterange);
+INSERT INTO logins VALUES (1, '10.0.0.1', '[2027-01-01,2027-02-01)');
