@@ -92,6 +92,7 @@ public sealed partial class Binder
         TermKind.Name or TermKind.Member => term.Text,
         TermKind.Call when char.IsLetter(term.Text[0]) && !term.Text.Contains(' ')
             && term.Text is not ("and" or "or" or "not" or "in" or "like" or "ilike" or "any") => term.Text,
+        TermKind.Call when term.Text == "position in" => "strpos", // Stored views have columns of that name.
         TermKind.Call when term.Text is "[]" or "[:]" => NameOf(term.Args[0]),
         TermKind.Cast => NameOf(term.Args[0]) is not "?column?" and var name ? name
             : NameOf(term.Type!),

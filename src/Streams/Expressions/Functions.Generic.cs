@@ -91,7 +91,8 @@ public static partial class Functions
     private static Expr Condition(Expr arg, string name) =>
         arg.Expect(SqlType.Boolean, $"argument of {name.ToUpperInvariant()}");
 
-    private static Expr[] AsText(Expr[] args) => Array.ConvertAll(args, arg => arg.Widen(SqlType.Text));
+    private static Expr[] AsText(Expr[] args) =>
+        Array.ConvertAll(args, arg => InetText(arg, SqlType.Text) ?? arg.Widen(SqlType.Text));
 
     /// <summary>A value as a client shows it, which differs from its cast to text for a boolean.</summary>
     private static Expr AsOutput(Expr arg) => arg.Type.Kind == TypeKind.Boolean

@@ -32,6 +32,9 @@ public static partial class Functions
     {
         if (SqlRange.Subtypes.TryGetValue(name, out var ofBounds) && args.Length is 2 or 3)
             return NewRange(name, ofBounds, args);
+        if (name is "lower" or "upper" && args is [{ Type: { Declared: not null, OtherName: { } other } }]
+            && other.EndsWith("multirange", StringComparison.Ordinal))
+            throw SqlException.Unsupported($"{name} of a multirange", hint: "Compute it in the database.");
         if (Array.Find(args, arg => SubtypeOf(arg.Type) is not null)?.Type is not { } type
             || SubtypeOf(type) is not { } subtype)
             return null;

@@ -37,7 +37,10 @@ public static partial class Functions
             Call("similar_to_escape", pattern, Call("coalesce", escape, TextOf(@"\"))),
         ("like_escape", [_, _]) => Expr.Call(name, SqlType.Text, Array.ConvertAll(args, it => TextArgument(it, name)),
             all => Strict(all, a => WithBackslashes(a[0].Text, a[1].Text))),
-        ("position", [_, _]) => Call("strpos", args),
+
+        // The extension citext overloads only strpos.
+        ("position" or "position in", [_, _]) =>
+            Call("strpos", Array.ConvertAll(args, arg => arg.Type == SqlType.Citext ? arg.Cast(SqlType.Text) : arg)),
         ("textcat", [_, _]) => Call("||", AsText(args)),
         ("||", [{ Type.Kind: TypeKind.Text }, { Type.Kind: TypeKind.Json }]
             or [{ Type.Kind: TypeKind.Json }, { Type.Kind: TypeKind.Text }]) => Call(name, AsText(args)),

@@ -229,7 +229,7 @@ public sealed partial class Parser
             {
                 var part = ParseTerm(Range);
                 Expect("in");
-                return Term.Call("strpos", at, ParseTerm(), part);
+                return Term.Call("position in", at, ParseTerm(), part);
             }),
             "trim" when Is("(") => InParentheses(() => ParseTrim(at)),
             "current_timestamp" or "current_date" or "localtimestamp" or "current_user" or "session_user"

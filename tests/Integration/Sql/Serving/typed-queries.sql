@@ -30,3 +30,4 @@ SELECT enumtypid::regtype, enumsortorder, enumlabel FROM pg_enum WHERE enumtypid
 SELECT rngtypid, rngsubtype, rngmultitypid, t.typarray, m.typarray, m.typname FROM pg_range JOIN pg_type t ON t.oid = rngtypid JOIN pg_type m ON m.oid = rngmultitypid ORDER BY 1;
 SELECT oid, typarray FROM pg_type WHERE typname IN ('inet', 'cidr', 'macaddr', 'macaddr8') ORDER BY 1;
 SELECT '"Billing"."Plan"[]'::regtype, to_regtype('"Plan"'), pg_type_is_visible('state'::regtype), pg_type_is_visible('"Billing"."Plan"'::regtype);
+SELECT position('NN' IN name) AS exact, position('nn' IN name) AS lower, strpos(name, 'NN') FROM things ORDER BY id;
