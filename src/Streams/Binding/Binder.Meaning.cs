@@ -187,8 +187,8 @@ public sealed partial class Binder
     /// <summary>The key by which an aggregate sorts its own values; null if their bytes serve.</summary>
     private static Expr? OwnOrderOf(Term call, Expr value) => call switch
     {
-        { Text: "min" or "max" } when value.Type is { Labels: not null } or { Kind: TypeKind.Text, IsAddress: true } =>
-            value.AsOrdered(),
+        { Text: "min" or "max" } when value.Type is { Labels: not null } or { Kind: TypeKind.Text, IsAddress: true }
+            or { Element: { Labels: not null, Declared: not null } } => value.AsOrdered(),
         { Text: "array_agg", IsDistinct: true, OrderBy: [] } when !Meaning.Current.IsReleased
             && (value.Type.Labels is not null || Functions.AsSortable(value) != value) => value.AsOrdered(),
         { Text: "min" or "max" } or { Text: "array_agg" or "string_agg", IsDistinct: true, OrderBy: [] } =>

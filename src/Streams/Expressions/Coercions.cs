@@ -61,6 +61,7 @@ public static class Coercions
         { Kind: TypeKind.Numeric, Precision: null } => Functions.Call("trim_scale", value),
         { IsPadded: true, Precision: null, IgnoresCase: false } => value.Cast(SqlType.Text).Cast(value.Type),
         { Kind: TypeKind.Interval } => Functions.Folded(value),
+        { Declared: not null, OtherName: "numrange" or "nummultirange" } => Functions.WithoutScales(value),
         _ => Collations.Equatable(value.Typed())[0],
     };
 

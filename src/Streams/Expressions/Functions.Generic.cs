@@ -238,8 +238,8 @@ public static partial class Functions
     };
 
     private static Expr Extreme(string name, Expr[] args, SqlType type) =>
-        (type is { Kind: TypeKind.Text, IsAddress: true } ? AddressSortKey(Expr.Column(0, type, ""))
-            : Collations.SortKeyOf(Expr.Column(0, type, ""))) is { } key
+        (type is { Kind: TypeKind.Text, IsAddress: true } or { Element.Labels: not null }
+            ? Expr.Column(0, type, "").AsOrdered() : Collations.SortKeyOf(Expr.Column(0, type, ""))) is { } key
             ? Expr.Call($"{name}_{key.Name}", type, args, all => Extreme(name, all, OfValue(key.Compile())))
             : Expr.Call(name, type, args,
                 all => Extreme(name, all, type.Labels is null ? value => value : Enums.Positions(type)));

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Expressions;
@@ -43,6 +44,13 @@ public static partial class Functions
             Expr.Call("inet_text", SqlType.Text, [value], Strict(it => Network.Parse(it.Bytes).Format(Network.Cidr)));
         return Collations.Labeled(text, Meaning.Current.DefaultCollation()).Cast(to);
     }
+
+    /// <summary>Removes the trailing zeros of a range's numeric bounds.</summary>
+    internal static Expr WithoutScales(Expr range) => Expr.Call(
+        "trim_bounds", range.Type, [range], Strict(text => Datum.Of(TrailingZeros().Replace(text.Text, ""))));
+
+    [GeneratedRegex(@"(\.|(?<=\.\d*[1-9]))0+(?!\d)")]
+    private static partial Regex TrailingZeros();
 
     private static bool IsNormalized(SqlType type) =>
         type.IsAddress || (type.Leaf.Declared is not null && SubtypeOf(type.Leaf) is not null);

@@ -11,6 +11,7 @@ internal static partial class OwnConnections
     private const int ConnectionsWithOwners = 4; // TCP_TABLE_OWNER_PID_CONNECTIONS
     private const int InsufficientBuffer = 122;
     private const int Established = 5;
+    private const int UsualBytes = 64 << 10; // Each call lists all connections, also if the table is too small.
     private const int SpareBytes = 4096; // for connections that are added between two calls
 
     /// <summary>MIB_TCPROW_OWNER_PID and MIB_TCP6ROW_OWNER_PID. A dual-stack socket may be in either table.</summary>
@@ -42,8 +43,8 @@ internal static partial class OwnConnections
 
     private static bool IsInTcpTable(Accepted accepted, RowLayout layout)
     {
-        var table = Array.Empty<byte>();
-        var size = 0;
+        var size = UsualBytes;
+        var table = new byte[size];
         int error;
         while ((error = GetExtendedTcpTable(table, ref size, 0, layout.Family, ConnectionsWithOwners, 0))
             == InsufficientBuffer)

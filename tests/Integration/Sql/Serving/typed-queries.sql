@@ -31,3 +31,6 @@ SELECT rngtypid, rngsubtype, rngmultitypid, t.typarray, m.typarray, m.typname FR
 SELECT oid, typarray FROM pg_type WHERE typname IN ('inet', 'cidr', 'macaddr', 'macaddr8') ORDER BY 1;
 SELECT '"Billing"."Plan"[]'::regtype, to_regtype('"Plan"'), pg_type_is_visible('state'::regtype), pg_type_is_visible('"Billing"."Plan"'::regtype);
 SELECT position('NN' IN name) AS exact, position('nn' IN name) AS lower, strpos(name, 'NN') FROM things ORDER BY id;
+SELECT min(states), max(states), max(ARRAY[state]) AS of_one FROM things;
+SELECT greatest(states, '{paid}') AS most, least(states, '{paid}') AS fewest FROM things ORDER BY id;
+SELECT count(DISTINCT r) FROM (SELECT numbers AS r FROM things UNION ALL SELECT '(1.5,2.500]'::numrange UNION ALL SELECT '[10,100.0)'::numrange UNION ALL SELECT '[10.00,100)'::numrange UNION ALL SELECT '[1,1.05)'::numrange) ranges;
