@@ -10,20 +10,25 @@ internal static partial class OwnConnections
 {
     private const int ConnectionsWithOwners = 4; // TCP_TABLE_OWNER_PID_CONNECTIONS
     private const int InsufficientBuffer = 122;
-    private const int Established = 5;
     private const int UsualBytes = 64 << 10; // Each call lists all connections, also if the table is too small.
     private const int SpareBytes = 4096; // for connections that are added between two calls
 
     /// <summary>MIB_TCPROW_OWNER_PID and MIB_TCP6ROW_OWNER_PID. A dual-stack socket may be in either table.</summary>
     private static readonly RowLayout[] Layouts =
     [
-        new(AddressFamily.InterNetwork, Bytes: 24, LocalAddress: 4..8, LocalPort: 8, RemotePort: 16, State: 0),
-        new(AddressFamily.InterNetworkV6, Bytes: 56, LocalAddress: 0..16, LocalPort: 20, RemotePort: 44, State: 48),
+        new(AddressFamily.InterNetwork, Bytes: 24, LocalAddress: 4..8, LocalPort: 8, RemotePort: 16),
+        new(AddressFamily.InterNetworkV6, Bytes: 56, LocalAddress: 0..16, LocalPort: 20, RemotePort: 44),
     ];
+
+    /// <summary>Wine names no connection's owner, and takes a second to list the connections of a busy machine.
+    /// </summary>
+    private static volatile bool _lacksOwners;
+
+    private static bool IsWine => NativeLibrary.TryGetExport(NativeLibrary.Load("ntdll"), "wine_get_version", out _);
 
     /// <summary>Whether this process holds the client's end of the connection.</summary>
     public static bool Include(Accepted accepted) => OperatingSystem.IsWindows()
-        ? Layouts.Any(layout => IsInTcpTable(accepted, layout))
+        ? _lacksOwners || Layouts.Any(layout => IsInTcpTable(accepted, layout))
         : HasDescriptor(accepted);
 
     private static bool HasDescriptor(Accepted accepted)
@@ -58,12 +63,11 @@ internal static partial class OwnConnections
             var local = new IPEndPoint(
                 new IPAddress(row[layout.LocalAddress]), ReadUInt16BigEndian(row[layout.LocalPort..]));
             var owner = BitConverter.ToInt32(row[^sizeof(int)..]);
-
-            // Windows names the owner of every established connection, and Wine that of none.
-            var isOwnerUnknown = owner == 0 && BitConverter.ToInt32(row[layout.State..]) == Established;
-            if ((owner == Environment.ProcessId || isOwnerUnknown)
-                && accepted.Client.Equals(TcpSocket.Unmapped(local))
-                && accepted.Local.Port == ReadUInt16BigEndian(row[layout.RemotePort..]))
+            if (!accepted.Client.Equals(TcpSocket.Unmapped(local))
+                || accepted.Local.Port != ReadUInt16BigEndian(row[layout.RemotePort..]))
+                continue;
+            _lacksOwners = owner == 0 && IsWine;
+            if (owner == Environment.ProcessId || _lacksOwners)
                 return true;
         }
 
@@ -74,6 +78,5 @@ internal static partial class OwnConnections
     private static partial int GetExtendedTcpTable(
         Span<byte> table, ref int size, int isSorted, AddressFamily family, int tableClass, int reserved);
 
-    private sealed record RowLayout(
-        AddressFamily Family, int Bytes, Range LocalAddress, int LocalPort, int RemotePort, int State);
+    private sealed record RowLayout(AddressFamily Family, int Bytes, Range LocalAddress, int LocalPort, int RemotePort);
 }
