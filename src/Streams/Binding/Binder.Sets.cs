@@ -18,7 +18,8 @@ public sealed partial class Binder
         }
         if (FromFunction.ReturnsRecords(name))
         {
-            var fields = _context.Resolve(call.Type ?? throw FromFunction.NoColumnDefinitions(call)).Fields;
+            var fields = _context.Resolve(call.Type ?? throw FromFunction.NoColumnDefinitions(call)).Fields
+                .Select(field => field with { Type = Resolve(field.Type) }).ToList();
             return Pending(Functions.Records(name, args, fields), [.. fields.Select(field => field.Name)]);
         }
         var populates = FromFunction.ReturnsRecords(name.Replace("_populate_", "_to_", StringComparison.Ordinal));

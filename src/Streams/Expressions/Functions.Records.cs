@@ -15,6 +15,9 @@ public static partial class Functions
             : SqlType.StructOf(columns);
         var type = SqlType.ArrayOf(columns is [var only] ? only.Type : record);
         var types = columns.Select(column => InZone(column.Type)).ToArray();
+        var normalizers = columns
+            .Select(column => Rewrites(SqlType.Text, column.Type) ? Normalizer(SqlType.Text, column.Type) : null)
+            .ToArray();
         var keys = columns.Select(column => Datum.Of(column.Name)).ToArray();
         Func<Datum, Datum> asText = argument.Type.IsWrittenJson ? NotedText : Jsonb.AsText;
         return name.EndsWith("set", StringComparison.Ordinal)
@@ -32,7 +35,10 @@ public static partial class Functions
                 throw Invalid($"{name} needs an object for a row, not a value of type {Jsonb.TypeOf(value)}");
             var fields = new Datum[keys.Length];
             for (var i = 0; i < fields.Length; i++)
-                fields[i] = ColumnOf(Member(value, keys[i]), types[i], asText);
+            {
+                var read = ColumnOf(Member(value, keys[i]), types[i], asText);
+                fields[i] = read.IsNull ? read : normalizers[i]?.Invoke(read) ?? read;
+            }
             return fields is [var field] ? field : Datum.Of(fields);
         }
     }

@@ -34,3 +34,4 @@ SELECT position('NN' IN name) AS exact, position('nn' IN name) AS lower, strpos(
 SELECT min(states), max(states), max(ARRAY[state]) AS of_one FROM things;
 SELECT greatest(states, '{paid}') AS most, least(states, '{paid}') AS fewest FROM things ORDER BY id;
 SELECT count(DISTINCT r) FROM (SELECT numbers AS r FROM things UNION ALL SELECT '(1.5,2.500]'::numrange UNION ALL SELECT '[10,100.0)'::numrange UNION ALL SELECT '[10.00,100)'::numrange UNION ALL SELECT '[1,1.05)'::numrange) ranges;
+SELECT * FROM jsonb_to_record('{"r": "[1,5]", "ip": "10.0.0.1/32", "mac": "0800.2B01.0203", "ips": ["::0:1", null]}') AS x(r int4range, ip inet, mac macaddr, ips inet[], absent inet);
