@@ -1,5 +1,7 @@
 using System.CommandLine;
 using Millrace.Commands.Answers;
+using Millrace.Commands.Config.Defaults;
+using Millrace.Commands.Config.Findings;
 using Millrace.Configuration;
 using Millrace.Connect.Config;
 using Millrace.Core.Configs;
@@ -24,6 +26,8 @@ internal static class ConfigDocsCommand
         var targets = new Option<bool>("--targets") { Description = "List what pipelines' targets guarantee instead." };
         var pipelines = new Option<bool>("--pipelines") { Description = "List the options of pipelines instead." };
         var reasons = new Option<bool>("--copy-reasons") { Description = "List why tables are copied instead." };
+        var findings = new Option<bool>("--findings") { Description = "Explain the codes of findings instead." };
+        var defaults = new Option<bool>("--defaults") { Description = "List the defaults that have changed instead." };
         var schema = new Option<bool>("--schema") { Description = "Print the JSON Schema of apply's file instead." };
         var command = new DocumentedCommand(
             "docs", "Explain the settings of a server, in Markdown.", "millrace config docs retention",
@@ -34,6 +38,8 @@ internal static class ConfigDocsCommand
             targets,
             pipelines,
             reasons,
+            findings,
+            defaults,
             schema,
         };
         command.SetAction(result =>
@@ -48,6 +54,10 @@ internal static class ConfigDocsCommand
                 OptionReference.Write(Console.Out, result.GetValue(text)!);
             else if (result.GetValue(reasons))
                 CopyReasonReference.Write(Console.Out, result.GetValue(text)!);
+            else if (result.GetValue(findings))
+                FindingReference.Write(Console.Out, result.GetValue(text)!);
+            else if (result.GetValue(defaults))
+                DefaultReference.Write(Console.Out, result.GetValue(text)!);
             else
                 Write(Console.Out, result.GetValue(text)!);
         });
