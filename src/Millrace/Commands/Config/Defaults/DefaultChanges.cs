@@ -153,7 +153,7 @@ internal static class DefaultChanges
         new("0.5", nameof(Compatibility.StopsAtDroppedPartition),
             "A dropped partition, in a target that is not relational", "keeps its rows, with a warning",
             "stops the pipeline", "`compatibility=0.3`"),
-        new("0.5", nameof(Compatibility.StopsAtDroppedPartition), "A renamed table, in a target that is not relational",
+        new("0.5", nameof(Compatibility.CopyDeletesExtraRows), "A renamed table, in a target that is not relational",
             "leaves the former table", "replaces the former table", "`compatibility=0.3`"),
         new("0.5", nameof(Compatibility.CopiesViewsAndRoutines), "Views, triggers and routines that no table needs",
             "are not copied", "are copied", "`compatibility=0.3`"),

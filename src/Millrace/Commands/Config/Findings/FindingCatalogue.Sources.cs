@@ -95,7 +95,7 @@ internal static partial class FindingCatalogue
                 "Resync the tables."),
             new(["journal_lost"], "A gap: the journal's topic has lost the capture's position.",
                 "Resync the pipeline."),
-            new(["stream_stopped"], "A gap: the capture has stopped at a change that it could not read.",
+            new(["stream_stopped"], "A gap: the capture has met missing or unreadable changes while it streamed.",
                 "Remove the cause, and resync the pipeline."),
             new(["journal_foreign_record"],
                 "The journal has a record that its capture has not written. The record is ignored.",
@@ -221,8 +221,8 @@ internal static partial class FindingCatalogue
             new(["replica_identity"],
                 "Once a table is published, PostgreSQL would refuse its updates and deletes, because its replica "
                 + "identity is missing or does not fit the publication's row filter or column list.",
-                "Set a replica identity, correct the filter or the list, or capture only inserts with "
-                + "`skipped.operations=u,d,t`."),
+                "Set a replica identity, as `--set-replica-identity` does, correct the publication, or capture only "
+                + "inserts with `skipped.operations=u,d,t`."),
             new(["key_is_identity"],
                 "If a migration drops a copied table's primary key, PostgreSQL refuses updates and deletes on that "
                 + "table.",
