@@ -15,7 +15,7 @@ public enum ProblemSeverity
 /// A lasting condition of a node that needs an operator. From <see cref="Problems.Report"/> until
 /// <see cref="Problems.Resolve"/>, it shows in the cluster's status, in doctor and in the metrics.
 /// </summary>
-/// <param name="Kind">A stable code in snake case, which docs/operate/problems.md lists.</param>
+/// <param name="Kind">A stable code in snake case, which docs/reference/findings.md lists.</param>
 /// <param name="Severity">Whether the cluster is still healthy.</param>
 /// <param name="Text">What is wrong, as sentences.</param>
 /// <param name="Remedy">What to do, as sentences.</param>

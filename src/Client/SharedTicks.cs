@@ -13,10 +13,17 @@ public static class SharedTicks
     public static Task NextAsync(TimeSpan interval, CancellationToken cancellation) =>
         Task.Delay(Until(interval), cancellation);
 
-    public static TimeSpan Until(TimeSpan interval)
+    /// <summary>The same on a clock that a simulation can replace.</summary>
+    public static Task NextAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellation) =>
+        Task.Delay(Until(interval, time), time, cancellation);
+
+    public static TimeSpan Until(TimeSpan interval) => Until(interval, TimeProvider.System);
+
+    private static TimeSpan Until(TimeSpan interval, TimeProvider time)
     {
         var intervalMs = Math.Max(1, (long)interval.TotalMilliseconds);
-        var leftMs = intervalMs - (Environment.TickCount64 % intervalMs);
+        var nowMs = (long)time.GetElapsedTime(startingTimestamp: 0).TotalMilliseconds;
+        var leftMs = intervalMs - (nowMs % intervalMs);
         return TimeSpan.FromMilliseconds(leftMs < Math.Min(ToleranceMs, intervalMs / 2) ? leftMs + intervalMs : leftMs);
     }
 }

@@ -1,3 +1,5 @@
+using Millrace.Client;
+
 namespace Millrace.Pipelines.Running;
 
 /// <summary>Keeps a run that a pause does not stop from reading the source's tables meanwhile.</summary>
@@ -55,6 +57,6 @@ internal sealed class CopyPause(Func<bool> isPaused, TimeProvider time)
     private async Task UntilAsync(bool paused, CancellationToken cancellation)
     {
         while (isPaused() != paused)
-            await Task.Delay(Interval, time, cancellation);
+            await SharedTicks.NextAsync(Interval, time, cancellation);
     }
 }

@@ -1,4 +1,5 @@
 using Millrace.Base;
+using Millrace.Client;
 using Millrace.Connect.Journal;
 using Millrace.Pipelines.Status;
 
@@ -54,7 +55,7 @@ internal sealed class Watchdog(RunProgress progress)
     {
         for (var activeAt = progress.Time.GetTimestamp(); ;)
         {
-            await Task.Delay(Interval, progress.Time, cancellation);
+            await SharedTicks.NextAsync(Interval, progress.Time, cancellation);
             var activity = progress.Step.Silence < ReportAfter || Watched is not { } parts ? null
                 : progress.Step.What == JournalSearch.Capture && parts.IsCaptureBusy() ? "it reads a large transaction"
                 : await AskAsync(parts.Target.ActivityAsync, cancellation)
