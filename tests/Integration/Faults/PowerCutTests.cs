@@ -56,7 +56,7 @@ public sealed class PowerCutTests
     /// A machine without power answers nobody. So the server is frozen before: ext4 tells a flush that runs into the
     /// cut that it succeeded, although what it was to write is lost.
     /// </summary>
-    private static async Task CutPower(Volume volume, MillraceServer server)
+    internal static async Task CutPower(Volume volume, MillraceServer server)
     {
         await server.Process.Freeze();
         volume.CutPower();
