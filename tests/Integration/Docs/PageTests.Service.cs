@@ -8,7 +8,7 @@ public sealed partial class PageTests
     private const string LocalServers = $"export PGHOST=127.0.0.1 PGPORT=5432 PGUSER=postgres MILLRACE_HTTP_URL={Http}";
 
     [Fact]
-    public Task StartQueue() => Follow("start/queue", [], server: "");
+    public Task StartQueue() => Follow("start/queue", [], server: AsAfterUp);
 
     [Fact]
     public Task TheSampleServicesChargeTheOrders() => FollowWithPostgres("../samples/service/README",

@@ -1,31 +1,30 @@
-using Millrace.Integration.Connect;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Docs;
 
-/// <content>The tasks that a new user tries with the playground, or with a server that the page starts.</content>
+/// <content>The tasks that a new user tries with the sample, or with a server that the page starts.</content>
 public sealed partial class PageTests
 {
     [Fact]
-    public Task StartHistory() => FollowInPlayground("start/history", []);
+    public Task StartHistory() => FollowWithUp("start/history", []);
 
     [Fact]
-    public Task StartManySources() => FollowInPlayground("start/many-sources", []);
+    public Task StartManySources() => FollowWithUp("start/many-sources", []);
 
     [Fact]
-    public Task StartPseudonyms() => FollowInPlayground("start/pseudonyms", []);
+    public Task StartPseudonyms() => FollowWithUp("start/pseudonyms", []);
 
     [Fact]
-    public Task OperateTrace() => FollowInPlayground("operate/trace", []);
+    public Task OperateTrace() => FollowWithUp("operate/trace", []);
 
     [Fact]
-    public Task OperateStatus() => FollowInPlayground("operate/status", []);
+    public Task OperateStatus() => FollowWithUp("operate/status", []);
 
     [Fact]
-    public Task OperateErase() => FollowInPlayground("operate/erase", []);
+    public Task OperateErase() => FollowWithUp("operate/erase", []);
 
     [Fact]
-    public Task SqlImport() => FollowInPlayground("sql/import", []);
+    public Task SqlImport() => FollowWithUp("sql/import", []);
 
     [Fact]
     public Task StartDevices()
@@ -33,19 +32,5 @@ public sealed partial class PageTests
         var port = FreePort.Next();
         return Follow("start/devices", new() { [":1883 "] = $":{port} ", ["-p 1883 "] = $"-p {port} " },
             $"export PATH=$PATH:{TestServers.Require("mosquitto", "usr/bin")} MILLRACE_HTTP_URL={Http}");
-    }
-
-    /// <summary>The page starts the playground, which ends at the latest with the reader's directory.</summary>
-    private static Task FollowInPlayground(string page, Dictionary<string, string> replacements)
-    {
-        PrivatePostgres.Require();
-        var (kafka, http, sql, postgres) = (FreePort.Next(), FreePort.Next(), FreePort.Next(), FreePort.Next());
-        return Follow(page, new(replacements)
-        {
-            ["millrace playground\n"] = $"millrace playground --ports {kafka},{http},{sql},{postgres}\n",
-            [":5544/"] = $":{postgres}/",
-            [Kafka] = $"127.0.0.1:{kafka}",
-            [Http] = $"127.0.0.1:{http}",
-        }, $"export XDG_STATE_HOME=$PWD/state MILLRACE_HTTP_URL={Http} MILLRACE_SQL_ADDRESS=127.0.0.1:{sql}");
     }
 }

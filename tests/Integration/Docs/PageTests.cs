@@ -9,6 +9,10 @@ public sealed partial class PageTests
 {
     private const string Kafka = "127.0.0.1:9092";
     private const string Http = "127.0.0.1:8083";
+
+    /// <summary>The options that give a server the defaults that it has after <c>millrace up</c>.</summary>
+    private const string AsAfterUp = "--compatibility 0.7";
+
     private const string PackWhatIsBuilt = "dotnet pack --no-build -p:BuildProjectReferences=false";
 
     /// <summary>What a page takes for granted that is about the connector shop.</summary>
@@ -45,7 +49,7 @@ public sealed partial class PageTests
     /// <summary>Redis is a child of the reader's shell, and ends with it.</summary>
     [Fact]
     public Task StartCache() => FollowWithPostgres("start/cache",
-        replacements: new() { ["6379"] = $"{FreePort.Next()}" }, server: "", before: $"""
+        replacements: new() { ["6379"] = $"{FreePort.Next()}" }, server: AsAfterUp, before: $"""
             {LocalServers}
             export PATH=$PATH:{TestServers.Require("redis", "bin")}
             redis-server --bind 127.0.0.1 --port 6379 --save '' > redis.log &
@@ -59,7 +63,7 @@ public sealed partial class PageTests
     public Task StartAnalytics() => FollowWithClickHouse("start/analytics");
 
     [Fact]
-    public Task StartMigrations() => FollowWithPostgres("start/migrations", before: LocalServers, server: "");
+    public Task StartMigrations() => FollowWithPostgres("start/migrations", before: LocalServers, server: AsAfterUp);
 
     [Fact]
     public Task StartFromListenNotify() => FollowWithPostgres("start/from-listen-notify");
@@ -201,7 +205,7 @@ public sealed partial class PageTests
     {
         await using var clickHouse = await StoreTarget.StartAsync(new ClickHouseTarget());
         await FollowWithPostgres(page,
-            replacements: new() { ["8123"] = $"{clickHouse.Port}" }, before: LocalServers, server: "");
+            replacements: new() { ["8123"] = $"{clickHouse.Port}" }, before: LocalServers, server: AsAfterUp);
     }
 
     /// <param name="page">Its name.</param>
