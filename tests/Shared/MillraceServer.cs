@@ -52,11 +52,13 @@ internal sealed class MillraceServer : IAsyncDisposable
     /// <summary>What MILLRACE_PROGRAM names, else <see cref="Built"/>.</summary>
     public static string Program { get; } = System.Environment.GetEnvironmentVariable("MILLRACE_PROGRAM") ?? Built;
 
-    /// <summary>The program of release 0.2.0, which <c>./dev upgrade</c> builds. Skips the test without it.</summary>
-    public static string RequireRelease()
+    /// <summary>The program of an earlier release, which <c>./dev upgrade</c> builds. Skips the test without it.
+    /// </summary>
+    /// <param name="variable">Names the program. The default has that of release 0.2.0.</param>
+    public static string RequireRelease(string variable = "MILLRACE_RELEASE")
     {
-        var release = System.Environment.GetEnvironmentVariable("MILLRACE_RELEASE");
-        Assert.SkipWhen(release is null, "MILLRACE_RELEASE is not set");
+        var release = System.Environment.GetEnvironmentVariable(variable);
+        Assert.SkipWhen(release is null, $"{variable} is not set");
         return release;
     }
 

@@ -48,12 +48,14 @@ public sealed class ReleasedClusterTests
             $"http://{cluster[2].Http}/subjects/orders-value/versions/1/schema", Cancellation));
     }
 
-    /// <summary><c>./dev upgrade</c> builds the release and runs this test.</summary>
-    [Fact(Explicit = true)]
-    public async Task NodesAreUpgradedInTurnWithoutAClientError()
+    /// <summary><c>./dev upgrade</c> builds releases 0.2.0 and 0.6.0, and runs this test.</summary>
+    [Theory(Explicit = true)]
+    [InlineData("MILLRACE_RELEASE")]
+    [InlineData("MILLRACE_LAST_RELEASE")]
+    public async Task NodesAreUpgradedInTurnWithoutAClientError(string releaseVariable)
     {
         await using var cluster = new MillraceCluster();
-        cluster.Nodes.ForEach(node => node.Program = MillraceServer.RequireRelease());
+        cluster.Nodes.ForEach(node => node.Program = MillraceServer.RequireRelease(releaseVariable));
         await cluster.StartAll();
         await Run(cluster, "", "topic", "create", "numbers", "-p", "6");
         await Run(cluster, "", "topic", "create", "ledger", "-p", "1");

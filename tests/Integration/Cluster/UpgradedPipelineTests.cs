@@ -6,7 +6,7 @@ using Millrace.Shared;
 
 namespace Millrace.Integration.Cluster;
 
-/// <summary>A pipeline of release 0.5.0, whose journal has events, while its cluster is upgraded.</summary>
+/// <summary>A pipeline of release 0.5.0 or 0.6.0 while its cluster is upgraded.</summary>
 public sealed class UpgradedPipelineTests
 {
     private const string Name = "upgraded";
@@ -15,12 +15,15 @@ public sealed class UpgradedPipelineTests
     /// <summary>A frame's version follows its tag.</summary>
     private const int VersionAt = 12, RowsVersion = 2;
 
-    /// <summary><c>./dev upgrade</c> builds the release and runs this test.</summary>
-    [Fact(Explicit = true)]
-    public async Task TheTargetAndTheTopicGetEachChangeOnceWhileNodesAreUpgradedInTurn()
+    /// <summary><c>./dev upgrade</c> builds the releases and runs this test.</summary>
+    /// <param name="readsRows">False for release 0.5.0, which reads only events from a journal.</param>
+    [Theory(Explicit = true)]
+    [InlineData("MILLRACE_JOURNAL_RELEASE", false)]
+    [InlineData("MILLRACE_LAST_RELEASE", true)]
+    public async Task TheTargetAndTheTopicGetEachChangeOnceWhileNodesAreUpgradedInTurn(
+        string releaseVariable, bool readsRows)
     {
-        var release = Environment.GetEnvironmentVariable("MILLRACE_JOURNAL_RELEASE");
-        Assert.SkipWhen(release is null, "MILLRACE_JOURNAL_RELEASE is not set");
+        var release = MillraceServer.RequireRelease(releaseVariable);
         await using var servers = new PipelineServers();
         var postgres = await servers.PostgresAsync();
         var source = await TestDatabase.CreateAsync(postgres, Name);
@@ -35,7 +38,7 @@ public sealed class UpgradedPipelineTests
         foreach (var node in cluster.Nodes)
         {
             await FollowAsync();
-            Assert.False(HasStoredRows(cluster), "a node of the release cannot read the journal");
+            Assert.True(readsRows || !HasStoredRows(cluster), "a node of the release cannot read the journal");
             Assert.Equal(0, await node.Terminate());
             await FollowAsync();
             node.Program = MillraceServer.Program;
