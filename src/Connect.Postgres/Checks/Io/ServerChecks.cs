@@ -26,7 +26,7 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
                current_setting('max_slot_wal_keep_size') = '-1',
                (SELECT string_agg(format('SELECT pg_drop_replication_slot(%L);', slot_name), ' or ')
                 FROM pg_replication_slots WHERE NOT active), ({PostgresProvider.RoleSql}), ({SynchronousStandbys.Sql}),
-               nullif(current_setting('idle_replication_slot_timeout', true), '0')
+               (SELECT nullif(current_setting(name), '0') FROM pg_settings WHERE name = 'idle_replication_slot_timeout')
         FROM pg_roles r WHERE r.rolname = current_user
         """;
 
