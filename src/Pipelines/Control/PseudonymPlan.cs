@@ -79,9 +79,13 @@ internal sealed class PseudonymPlan(
         if (_after.NeedsKey && !_before.NeedsKey && _after.Options.PseudonymKey is null)
             found.Add(Hint("pseudonym_key_kept", "Millrace keeps the key of the pseudonyms with the pipeline, so no "
                 + "other pipeline can make the same ones", "none is needed. To use your own, give --pseudonym-key"));
-        if (capture[JournalProperties.WritesTopics] || capture[JournalProperties.Streams].Any(it => it != sink.Name))
+        if (capture[JournalProperties.WritesTopics])
             found.Add(Hint("column_in_topics", "only the target has the rules, so the tables' topics have clear values",
                 "give --no-topics, or restrict who may read the topics"));
+        else if (capture[JournalProperties.Streams].FirstOrDefault(it => it != sink.Name) is { } stream)
+            found.Add(Hint("column_in_topics",
+                $"only the target has the rules, so the topics of stream {stream} may have clear values",
+                "hide the columns in that stream too, or restrict who may read its topics"));
         return found;
     }
 

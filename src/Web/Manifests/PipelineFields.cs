@@ -1,10 +1,12 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Millrace.Base.Config;
 using Millrace.Connect.Config;
 using Millrace.Pipelines.Control;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Products;
 using Millrace.Pipelines.Rules.Casts.Syntax;
+using Millrace.Pipelines.Rules.Pseudonyms;
 using Millrace.Web.Rest;
 using static Millrace.Web.Manifests.ManifestFormat;
 
@@ -132,14 +134,7 @@ internal sealed class PipelineFields(ManifestScope scope)
             values[login.Password.Name] = IsHidden(shown) ? Secrets.Hidden : HasReference(shown) ? shown : null;
         }
 
-        var columns = new[] { TableSelection.MaskProperty, TableSelection.ColumnsProperty }
-            .SelectMany(property => SourceProperties.ColumnsIn(stored.Capture, property));
-        if (SourceProperties.TablesIn(stored.Capture) is null || columns.Contains(null))
-            scope.Warnings.Add($"{section.Kind} {name} lacks the lists that were set on {stored.Status.Capture}");
-        var prefix = stored.Capture.GetValueOrDefault(CaptureProperties.TopicPrefix, name);
-        if (defaults.WritesTopicsOnRequest && stored.Definition.Topics is null && prefix != name)
-            scope.Warnings.Add($"the topics of {section.Kind} {name} begin with {prefix}, the name of its capture. On "
-                + "another server, the file's first reader of that database names them");
+        scope.Warnings.AddRange(OmissionsOf(section, name, stored, defaults));
         var declared = new Declaration(section, name, values) { Implied = [Adopt.Name] };
         var omitsTopics = defaults.WritesTopicsOnRequest && !stored.Status.IsStream
             && stored.Definition is { Events: null, Partitions: null };
@@ -148,6 +143,23 @@ internal sealed class PipelineFields(ManifestScope scope)
         var noTopics = Of(nameof(PipelineOptions.NoTopics));
         values[noTopics.Name] = InEffect(stored).NoTopics;
         return declared with { Defaults = new Dictionary<Field, JsonNode> { [noTopics] = true } };
+    }
+
+    /// <summary>Warnings about what a declaration cannot express.</summary>
+    private static IEnumerable<string> OmissionsOf(
+        Section section, string name, StoredPipeline stored, Compatibility defaults)
+    {
+        var columns = new[] { TableSelection.MaskProperty, TableSelection.ColumnsProperty }
+            .SelectMany(property => SourceProperties.ColumnsIn(stored.Capture, property));
+        if (SourceProperties.TablesIn(stored.Capture) is null || columns.Contains(null))
+            yield return $"{section.Kind} {name} lacks the lists that were set on {stored.Status.Capture}";
+        var prefix = stored.Capture.GetValueOrDefault(CaptureProperties.TopicPrefix, name);
+        if (defaults.WritesTopicsOnRequest && stored.Definition.Topics is null && prefix != name)
+            yield return $"the topics of {section.Kind} {name} begin with {prefix}, the name of its capture. On "
+                + "another server, the file's first reader of that database names them";
+        foreach (var withheld in stored.Status.Findings.Where(it => it.Name == NewColumns.Withheld))
+            yield return $"in {section.Kind} {name}, {withheld.Problem}. A {section.Kind} that the file creates would "
+                + "publish that column in clear, so first give it a rule or exclude it";
     }
 
     /// <summary>The request with the logins that it needs.</summary>

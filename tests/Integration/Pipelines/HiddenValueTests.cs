@@ -131,6 +131,8 @@ public sealed class HiddenValueTests(PipelineServers servers) : IClassFixture<Pi
         await pipeline.CommandAsync(0, "resync", "--wait");
         await pipeline.CommandAsync(0, "verify");
         Assert.Equal(["id mrn ward"], await ColumnsAsync(pipeline));
+        Assert.Matches($"in pipeline {_name}, .*patients.bed.* would publish that column",
+            await (await servers.MillraceAsync()).RunAsync(0, "export"));
 
         await FixAsync(pipeline, Withheld, "patients.bed");
         await FixAsync(pipeline, Withheld, "patients.phone", command: 1);
