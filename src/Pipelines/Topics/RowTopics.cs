@@ -34,7 +34,6 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
         [new(TransactionTopic.KeptTopicsHeader, "true"u8.ToArray())];
 
     private readonly string _transactions = new TopicNaming(context.Capture).Transaction;
-    private readonly string _migrations = new TopicNaming(context.Capture).Migrations;
     private readonly LargeEvents _large = new(router, context);
     private readonly RowCounts _counts = new();
     private readonly TopicCreator _creator = new(router, context.Capture, context.Log)
@@ -49,6 +48,8 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
     private volatile bool _awaitsCopy = routes.ByTable.Values.Any(route => route.IsOutdated);
 
     public EventFormat Format { get; } = FormatOf(context.Capture);
+
+    public string MigrationsTopic { get; } = new TopicNaming(context.Capture).Migrations;
 
     public TopicRoutes Routes => routes;
 
@@ -85,7 +86,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
                 context.Found(LeftReaders.OfMissingTable(table.FullName, left.Topic));
         }
         await new TopicCreator(router, context.Capture, context.Log) { Partitions = 1 }
-            .EnsureAsync([_migrations], cancellation);
+            .EnsureAsync([MigrationsTopic], cancellation);
         await CreateAsync(
             [.. order.Tables.Select(it => (it.Table.Names, it is { Key.Count: > 0 } or { Row: null }))], cancellation);
         foreach (var described in order.Tables)
@@ -229,8 +230,8 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
         }
 
         // A compacted topic keeps the old rows for ever, and only the migration has their new values.
-        await _creator.KeepAllRecordsAsync(_migrations, cancellation);
-        context.Noted($"the old rows of {table.FullName} are not sent again: {_migrations} has their new columns");
+        await _creator.KeepAllRecordsAsync(MigrationsTopic, cancellation);
+        context.Noted($"the old rows of {table.FullName} are not sent again: {MigrationsTopic} has their new columns");
     }
 
     /// <summary>A plain sink reads no migrations, so its table would lack the values without the rows.</summary>
@@ -253,7 +254,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
     }
 
     private ValueTask AnnounceAsync(byte[] value, CancellationToken cancellation) =>
-        output.WriteAsync(new SourceRecord(_migrations, default, value) { Partition = 0 }, cancellation);
+        output.WriteAsync(new SourceRecord(MigrationsTopic, default, value) { Partition = 0 }, cancellation);
 
     private async ValueTask<TopicRoute> RouteAsync(JournalTable table, bool hasKey, CancellationToken cancellation)
     {

@@ -207,7 +207,11 @@ internal sealed class TopicsTarget : ITarget
             return new RowTopicsCopy(order, rows, _output, _router)
             {
                 Context = _context,
-                Hidden = new ClearValuesReport(_context, _access) { LogicalName = _own?.CapturePrefix },
+                Hidden = new ClearValuesReport(_context, _access)
+                {
+                    LogicalName = _own?.CapturePrefix,
+                    MigrationsTopic = rows.MigrationsTopic,
+                },
                 Switch = stop =>
                 {
                     _topics.Restore(tables.Select(table => table.Topic));

@@ -217,6 +217,28 @@ public sealed class StreamCommandTests(PipelineServers servers) : IClassFixture<
         Assert.Equal(7, (int?)Events(Orders)[1]["after"]!["fee"]);
     }
 
+    [Theory]
+    [InlineData("--mask")]
+    [InlineData("--exclude-columns")]
+    public async Task ALaterRuleFindsAnAnnouncedConstant(string rule)
+    {
+        await _server.RunAsync(0, "stream", _url, "--name", _name, "--compatibility", "0.7");
+        await MigrateAsync("ALTER TABLE orders ADD token text DEFAULT 'planted'");
+        await MigrateAsync("ALTER TABLE orders RENAME token TO secret");
+        var deletion = $"topic delete {_name}.migrations --force";
+
+        await CommandAsync(0, "alter", rule, "orders.secret");
+
+        await UntilStatusAsync(status => $"{status["findings"]}".Contains(deletion, StringComparison.Ordinal));
+        await CommandAsync(1, "status");
+        await PipelineCommands.RunAsync(0, [.. deletion.Split(' '), "--bootstrap", _server.Bootstrap]);
+        await CommandAsync(0, "resync", "--wait");
+        await UntilStatusAsync(status => (bool)status["is_healthy"]!);
+        await MigrateAsync("ALTER TABLE orders ADD fee int DEFAULT 7");
+        Assert.DoesNotContain("planted", string.Concat(Events($"{_name}.migrations").Concat(Events(Orders))));
+        Assert.Contains("0 differ", await CommandAsync(0, "verify"));
+    }
+
     [Fact]
     public async Task AVerificationFindsARowThatLacksMoreThanAnAnnouncedConstant()
     {
