@@ -101,8 +101,11 @@ internal sealed record Reader(string Kind, string Name)
         var missed = Findings.ToLookup(it => it.Name == MissedEvents.Code);
         if (!isOfRow && missed[true].FirstOrDefault(it => it.IsUnhealthy) is { } loss)
             return Verdict.Unknown($"{loss.Problem}; it has the finding {loss.Id}");
-        if (missed[false].FirstOrDefault(it => isOfRow ? it.IsWrong : it.IsUnhealthy) is { } wrong)
-            return Verdict.Unknown($"its result may be wrong: it has the finding {wrong.Name}");
+        var wrong = missed[false].Where(it => isOfRow ? it.IsWrong : it.IsUnhealthy).ToList();
+        if (wrong.Find(it => it.Name != HalfMigration.Code) is { } lasting)
+            return Verdict.Unknown($"its result may be wrong: it has the finding {lasting.Name}");
+        if (wrong.Count > 0)
+            return Verdict.Waiting($"it still lacks the rows of a migration ({HalfMigration.Code})");
         return isOfRow ? Exemption : Verdict.Done;
     }
 }
