@@ -11,6 +11,9 @@ public sealed partial class PageTests
     public Task StartQueue() => Follow("start/queue", [], server: AsAfterUp);
 
     [Fact]
+    public Task OperateQueues() => Follow("operate/queues", [], server: AsAfterUp);
+
+    [Fact]
     public Task TheSampleServicesChargeTheOrders() => FollowWithPostgres("../samples/service/README",
         replacements: new()
         {
