@@ -6,6 +6,7 @@ using Millrace.Connect.Journal;
 using Millrace.Pipelines;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Status;
+using Millrace.Pipelines.Targets;
 using Millrace.Web.Tracing;
 
 namespace Millrace.Unit.Web;
@@ -69,6 +70,17 @@ public sealed class TracingTests
         Assert.Equal(ofTrace, reader.Judge(Verdict.Done, isOfRow: true).State);
         Assert.Equal(ofWait, reader.Judge(Verdict.Done, isOfRow: false).State);
         Assert.Equal("waiting", reader.Judge(Verdict.Waiting("it is behind"), isOfRow: false).State);
+    }
+
+    [Fact]
+    public void AMigrationInPartsEndsNoWaitButAnotherWrongResultDoes()
+    {
+        var inParts = HalfMigration.Of("t");
+        var lasting = Finding.Wrong("rows_missing", "t", "rows are missing", "copy them");
+
+        Assert.Equal("waiting", (Target with { Findings = [inParts] }).Judge(Verdict.Done, isOfRow: false).State);
+        Assert.Equal(
+            "unknown", (Target with { Findings = [inParts, lasting] }).Judge(Verdict.Done, isOfRow: false).State);
     }
 
     [Theory]
