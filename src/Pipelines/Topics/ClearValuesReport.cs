@@ -1,4 +1,3 @@
-using Millrace.Client.Consuming;
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Verification;
@@ -22,14 +21,12 @@ internal sealed class ClearValuesReport(TargetContext context, TopicAccess acces
 
     private readonly ColumnRules _rules = new(context.Capture);
     private Dictionary<string, List<FormerTable>>? _formerTables;
-    private AnnouncedValues? _announced;
 
     /// <summary>The name that the events have for their source, if that is not the topics' prefix.</summary>
     public string? LogicalName { get; init; }
 
-    /// <summary>The topic that announces the values of new columns; null if the tables' topics have the migrations.
-    /// </summary>
-    public string? MigrationsTopic { get; init; }
+    /// <summary>Null if the tables' topics have the migrations.</summary>
+    public AnnouncedValues? Announced { get; init; }
 
     public async Task<ClearValues> BeginAsync(JournalTable table, CancellationToken cancellation)
     {
@@ -62,18 +59,28 @@ internal sealed class ClearValuesReport(TargetContext context, TopicAccess acces
             all[NameOf(table)] = values.FormerTables;
             await context.Notes.WriteAsync(Note, StoredJson.Write(all), cancellation);
         }
-        var announced = await FindAnnouncedAsync(table, progressed, cancellation);
-        var inRows = await values.FinishAsync(
-            table.Topic, (topic, apply) => ReadAsync(topic, apply, progressed, cancellation));
-        List<(string Topic, string Column)> found = [.. announced, .. inRows];
+        var count = 0;
+        var found = await values.FinishAsync(table.Topic, async (topic, apply) =>
+        {
+            using var fold = new TopicFold(access, topic);
+            await fold.ReadAllAsync(record =>
+            {
+                apply(record);
+                if (++count % RecordsPerReport == 0)
+                    progressed();
+            }, cancellation);
+        });
+        var announced = Announced is not null && RulesOf(NameOf(table)) is { } ruleOf
+            ? await Announced.FindAsync(table.FullName, ruleOf, progressed, cancellation) : [];
+        found.InsertRange(0, announced);
         context.Withdraw(it => it.Name == ClearValues.FindingName && it.Table == table.FullName);
         if (found.Count == 0)
             return;
-
-        // Without their announcements, the other tables need their rows too.
         var next = announced.Count == 0 && found[^1].Topic == table.Topic
             ? "The table's topic is then written again, without its history. Or wait until it is compacted, and run "
             : "Then run ";
+
+        // Without their announcements, the other tables need their rows too.
         var resync = Remedy.Resync(
             context.Capture[CaptureProperties.TopicPrefix], announced.Count == 0 ? table.FullName : null);
         var finding = values.FindingOf(found, deletes => $"once the table is copied, run {deletes}. {next}" + resync);
@@ -86,33 +93,6 @@ internal sealed class ClearValuesReport(TargetContext context, TopicAccess acces
 
     private Func<string, ColumnRuleKind?>? RulesOf(string table) =>
         ClearValues.RulesOf(_rules, context.Source?.ListedNameOf(context.Capture, table) ?? table);
-
-    private async Task<List<(string Topic, string Column)>> FindAnnouncedAsync(
-        JournalTable table, Action progressed, CancellationToken cancellation)
-    {
-        if (MigrationsTopic is not { } topic || RulesOf(NameOf(table)) is not { } ruleOf)
-            return [];
-        if (_announced is null)
-        {
-            var announced = new AnnouncedValues();
-            await ReadAsync(topic, announced.Read, progressed, cancellation);
-            _announced = announced;
-        }
-        return [.. _announced.Contradicting(table.FullName, ruleOf).Select(column => (topic, column))];
-    }
-
-    private async Task ReadAsync(
-        string topic, Action<ReadRecord> apply, Action progressed, CancellationToken cancellation)
-    {
-        var count = 0;
-        using var fold = new TopicFold(access, topic);
-        await fold.ReadAllAsync(record =>
-        {
-            apply(record);
-            if (++count % RecordsPerReport == 0)
-                progressed();
-        }, cancellation);
-    }
 
     private async Task<Dictionary<string, List<FormerTable>>> FormerTablesAsync(CancellationToken cancellation) =>
         _formerTables ??= StoredJson.Read<Dictionary<string, List<FormerTable>>>(

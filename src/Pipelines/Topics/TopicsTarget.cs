@@ -210,7 +210,7 @@ internal sealed class TopicsTarget : ITarget
                 Hidden = new ClearValuesReport(_context, _access)
                 {
                     LogicalName = _own?.CapturePrefix,
-                    MigrationsTopic = rows.MigrationsTopic,
+                    Announced = new AnnouncedValues(_router, rows.MigrationsTopic),
                 },
                 Switch = stop =>
                 {

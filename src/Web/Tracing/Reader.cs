@@ -105,7 +105,7 @@ internal sealed record Reader(string Kind, string Name)
         if (wrong.Find(it => it.Name != HalfMigration.Code) is { } lasting)
             return Verdict.Unknown($"its result may be wrong: it has the finding {lasting.Name}");
         if (wrong.Count > 0)
-            return Verdict.Waiting($"it still lacks the rows of a migration ({HalfMigration.Code})");
+            return Stop ?? Verdict.Waiting($"it still lacks the rows of a migration ({HalfMigration.Code})");
         return isOfRow ? Exemption : Verdict.Done;
     }
 }

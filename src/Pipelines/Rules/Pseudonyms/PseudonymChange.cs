@@ -58,7 +58,7 @@ internal sealed class PseudonymChange(
             var hidesMore = (changesFields && !rules.IsEmpty)
                 || changed.Exists(it => rules.Hides(table, it.Name) && !before.Withholds(table, it.Name));
             if (hidesMore && Stream is { } own && progress.Names is { Topic: var topic })
-                ReportTopic(table, own.Rename(topic));
+                ReportTopic(table, own.Rename(topic), own.Migrations);
             else if (progress.IsOwned && hidesMore && KeepsRows(table))
                 Report(table);
         }
@@ -87,10 +87,11 @@ internal sealed class PseudonymChange(
         $"the target keeps rows of {table} that no copy replaces, with their values from before the present rules",
         "delete those rows in the target, and run " + Accept(table)));
 
-    private void ReportTopic(string table, string topic) => context.Found(Finding.Wrong(
+    private void ReportTopic(string table, string topic, string migrations) => context.Found(Finding.Wrong(
         WrittenPseudonyms.EarlierValues, table, $"the topic of {table} keeps its events from before the present rules",
         $"once the table is copied, run 'millrace topic delete {topic} --force', which is then written again. "
-        + "Then run " + Accept(table)));
+        + $"If topic {migrations} has a default of such a column, delete it too, and resync all tables. Then run "
+        + Accept(table)));
 
     private Remedy Accept(string table) =>
         Remedy.Alter(context.Config.Name, "--accept", $"{WrittenPseudonyms.EarlierValues}:{table}");
