@@ -6,7 +6,6 @@ using Millrace.Connect.Journal;
 using Millrace.Pipelines;
 using Millrace.Pipelines.Definitions;
 using Millrace.Pipelines.Status;
-using Millrace.Pipelines.Targets;
 using Millrace.Web.Tracing;
 
 namespace Millrace.Unit.Web;
@@ -75,7 +74,7 @@ public sealed class TracingTests
     [Fact]
     public void AMigrationInPartsEndsNoWaitButAnotherWrongResultDoes()
     {
-        var inParts = HalfMigration.Of("t");
+        var inParts = Millrace.Pipelines.Targets.HalfMigration.Of("t");
         var lasting = Finding.Wrong("rows_missing", "t", "rows are missing", "copy them");
 
         Assert.Equal("waiting", (Target with { Findings = [inParts] }).Judge(Verdict.Done, isOfRow: false).State);
