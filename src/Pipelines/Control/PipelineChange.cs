@@ -1,6 +1,7 @@
 using Millrace.Connect;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
+using Millrace.Connect.Journal;
 using Millrace.Connect.Runtime;
 using Millrace.Pipelines.Captures;
 using Millrace.Pipelines.Definitions;
@@ -346,7 +347,7 @@ internal sealed partial class PipelineChange(
         var own = OwnTopics.Of(stored.Name, stored.Sink, stored.Capture);
         if (own is not null || (HasCapturesTopics && _ownLists is not { HidesColumns: true }))
             _found.AddRange(tables.Where(it => before.Includes(it.Listed) && it.HidesMore(before, after))
-                .Select(it => OfEarlierValues(own?.Rename(it.Names.Topic) ?? it.Names.Topic)));
+                .Select(it => OfEarlierValues(TopicOf(it.Names, own))));
         _addsTables = added.Count > 0;
         var schema = _addsTables ? await PlanAddedAsync(capture, sink, added, tables) : new SchemaPlan();
         var sent = !_wanted.Choice.IsPartial ? copied : _wanted.Choice.FromNow ? [] : added;
@@ -354,6 +355,11 @@ internal sealed partial class PipelineChange(
 
         bool HasOtherColumns(SurveyedTable table) => table.HasOtherColumns(before, after);
     }
+
+    /// <summary>A renamed table may have kept its topic, so the status is asked first.</summary>
+    private string TopicOf(JournalTable table, OwnTopics? own) =>
+        stored.Status.Tables.FirstOrDefault(it => it.Name == table.FullName)?.Topic
+        ?? own?.Rename(table.Topic) ?? table.Topic;
 
     private static Finding OfEarlierValues(string topic) => new("values_in_topic",
         $"topic {topic} keeps the earlier values of the columns that are now hidden, until it is compacted. They "

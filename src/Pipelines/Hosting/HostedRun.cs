@@ -144,7 +144,10 @@ internal sealed class HostedRun(PipelineHost host, string name, string capture, 
         var ruled = plan.IsEmpty ? Target : new RuleStage(Target, plan, context, sink, database);
         return new RunParts(journal, database, ruled)
         {
-            UnderPseudonyms = new PseudonymChange(pseudonyms, database, plan.Tables, context).OrderAsync,
+            UnderPseudonyms = new PseudonymChange(pseudonyms, database, plan.Tables, context)
+            {
+                TopicOf = table => (Target as TopicsTarget)?.Routes?.GetValueOrDefault(table)?.Topic,
+            }.OrderAsync,
             Cutover = mark,
             Site = isPipeline ? source.Context.Site?.TookOverAtMs ?? 0 : 0,
             Kept = kept,

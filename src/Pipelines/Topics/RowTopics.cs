@@ -1,4 +1,5 @@
 using System.Text;
+using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
@@ -11,6 +12,7 @@ using Millrace.Pipelines.Changes;
 using Millrace.Pipelines.Core;
 using Millrace.Pipelines.Targets;
 using Millrace.Pipelines.Topics.Formats;
+using Millrace.Protocol;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Tables;
@@ -61,13 +63,20 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
         table with { Topic = routes.Find(table.FullName)?.Topic ?? routes.NameOf(table.Topic) };
 
     /// <summary>Returns those of all followed tables that have no topic yet, or an outdated one.</summary>
-    public List<string> FindOutdated(IReadOnlyList<JournalTable> followed)
+    public async Task<List<string>> FindOutdatedAsync(
+        IReadOnlyList<JournalTable> followed, CancellationToken cancellation)
     {
-        // A sink or --resend-rows may have come after a migration that was only announced.
+        var hasAnnounced = routes.ByTable.Values.Any(route => route.AnnouncedIn is not null);
+        var migrationsId = hasAnnounced ? await MigrationsIdAsync(cancellation) : null;
         foreach (var table in followed)
         {
-            if (routes.Find(table.FullName) is { IsOutdated: false } route
-                && route.Announced.Any(column => column.IsMissedByName) && NeedsRows(route))
+            if (routes.Find(table.FullName) is not { IsOutdated: false } route
+                || !route.Announced.Any(column => column.IsMissedByName))
+                continue;
+
+            // Since the announcement, a sink or --resend-rows may have come, or its topic may have been deleted.
+            var isAnnouncementLost = route.AnnouncedIn is { } id && id != migrationsId;
+            if (NeedsRows(route) || isAnnouncementLost)
                 Outdate(table, CopyReasons.Republished);
         }
         var outdated = followed.Select(table => table.FullName)
@@ -85,8 +94,7 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
             if (routes.Remove(table.FullName) is { } left)
                 context.Found(LeftReaders.OfMissingTable(table.FullName, left.Topic));
         }
-        await new TopicCreator(router, context.Capture, context.Log) { Partitions = 1 }
-            .EnsureAsync([MigrationsTopic], cancellation);
+        await CreateMigrationsTopicAsync(cancellation);
         await CreateAsync(
             [.. order.Tables.Select(it => (it.Table.Names, it is { Key.Count: > 0 } or { Row: null }))], cancellation);
         foreach (var described in order.Tables)
@@ -101,8 +109,13 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
             var table = described.Table.Names;
             var isWhole = described.Creation is { MayMissChanges: false } && !order.Of(table.FullName).KeepsExtraRows
                 && !_withOmissions.Contains(table.FullName);
-            var copied =
-                routes.Assign(table).OutdatedBy(null) with { Dropped = [], HasNewKeys = false, Announced = [] };
+            var copied = routes.Assign(table).OutdatedBy(null) with
+            {
+                Dropped = [],
+                HasNewKeys = false,
+                Announced = [],
+                AnnouncedIn = null,
+            };
             routes.Set(table.FullName, copied with { Origins = isWhole ? [] : null, HasAllKeys = isWhole });
         }
         _awaitsCopy = order.Current.Any(table => routes.Find(table)?.IsOutdated == true);
@@ -230,8 +243,25 @@ internal sealed class RowTopics(TargetContext context, TopicsOutput output, Requ
         }
 
         // A compacted topic keeps the old rows for ever, and only the migration has their new values.
+        await CreateMigrationsTopicAsync(cancellation);
         await _creator.KeepAllRecordsAsync(MigrationsTopic, cancellation);
+        routes.Set(
+            table.FullName, route with { AnnouncedIn = route.AnnouncedIn ?? await MigrationsIdAsync(cancellation) });
         context.Noted($"the old rows of {table.FullName} are not sent again: {MigrationsTopic} has their new columns");
+    }
+
+    private Task CreateMigrationsTopicAsync(CancellationToken cancellation) =>
+        new TopicCreator(router, context.Capture, context.Log) { Partitions = 1 }
+            .EnsureAsync([MigrationsTopic], cancellation);
+
+    /// <summary>Returns null if the topic does not exist.</summary>
+    private async Task<string?> MigrationsIdAsync(CancellationToken cancellation)
+    {
+        var topic = (await router.MetadataAsync([MigrationsTopic], cancellation)).Topics[0];
+        if (topic.ErrorCode == ErrorCode.UnknownTopicOrPartition)
+            return null;
+        ClusterException.Check(topic.ErrorCode, MigrationsTopic);
+        return topic.Identity;
     }
 
     /// <summary>A plain sink reads no migrations, so its table would lack the values without the rows.</summary>

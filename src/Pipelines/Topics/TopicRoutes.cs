@@ -46,6 +46,9 @@ internal sealed record TopicRoute(string Topic, int Partitions)
     /// <summary>If migrations send no rows: the columns that they have changed since the last copy.</summary>
     public IReadOnlyList<ColumnOrigin> Announced { get; init; } = [];
 
+    /// <summary>The id of the migrations' topic that has the first of those announcements; null if none has.</summary>
+    public string? AnnouncedIn { get; init; }
+
     /// <summary>Whether the topic is known to have a row for each key of its table, and for no other key.</summary>
     public bool HasAllKeys { get; init; }
 }

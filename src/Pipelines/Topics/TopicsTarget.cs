@@ -183,7 +183,7 @@ internal sealed class TopicsTarget : ITarget
         var routed = tables.Select(Routed).ToList();
         await LookAsync(routed, cancellation);
         var lost = routed.Where(table => _topics.IsLost(table.Topic)).Select(table => table.FullName);
-        return [.. lost.Union(_rows?.FindOutdated(tables) ?? [])];
+        return [.. lost.Union(_rows is { } rows ? await rows.FindOutdatedAsync(tables, cancellation) : [])];
     }
 
     public CopyReason? CopyReasonOf(string table) =>

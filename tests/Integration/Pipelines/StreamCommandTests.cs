@@ -217,6 +217,36 @@ public sealed class StreamCommandTests(PipelineServers servers) : IClassFixture<
         Assert.Equal(7, (int?)Events(Orders)[1]["after"]!["fee"]);
     }
 
+    [Fact]
+    public async Task TheRowsAreSentIfTheirAnnouncementIsDeleted()
+    {
+        await _server.RunAsync(0, "stream", _url, "--name", _name, "--compatibility", "0.7");
+        await MigrateAsync("ALTER TABLE orders ADD fee int DEFAULT 7");
+
+        await PipelineCommands.RunAsync(
+            0, "topic", "delete", $"{_name}.migrations", "--force", "--bootstrap", _server.Bootstrap);
+
+        await Poll.Until(() => RecordsOfOrders() == 2, () => _server.Errors);
+        Assert.Equal(7, (int?)Events(Orders)[1]["after"]!["fee"]);
+        await CommandAsync(0, "wait");
+        await MigrateAsync("ALTER TABLE orders ADD tax int DEFAULT 8");
+        Assert.Equal(2, RecordsOfOrders());
+        Assert.Contains("0 differ", await CommandAsync(0, "verify"));
+    }
+
+    [Fact]
+    public async Task TheFixForEarlierValuesNamesTheTopicThatARenamedTableHasKept()
+    {
+        await _server.RunAsync(0, "stream", _url, "--name", _name, "--compatibility", "0.7");
+        await MigrateAsync("ALTER TABLE orders RENAME TO sales");
+        var deletion = $"topic delete {Orders} --force";
+
+        Assert.Contains(deletion, await CommandAsync(0, "alter", "--mask", "sales.note", "--dry-run"));
+        await CommandAsync(0, "alter", "--pseudonym", "sales.note:hmac");
+
+        await UntilStatusAsync(status => $"{status["findings"]}".Contains(deletion, StringComparison.Ordinal));
+    }
+
     [Theory]
     [InlineData("--mask")]
     [InlineData("--exclude-columns")]

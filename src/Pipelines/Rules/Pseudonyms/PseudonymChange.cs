@@ -12,6 +12,9 @@ namespace Millrace.Pipelines.Rules.Pseudonyms;
 internal sealed class PseudonymChange(
     PseudonymRules rules, ICopySource source, TableRules tableRules, TargetContext context)
 {
+    /// <summary>Gives the topic that a stream's table has, which it keeps when it is renamed.</summary>
+    public required Func<string, string?> TopicOf { get; init; }
+
     private OwnTopics? Stream => OwnTopics.Of(context.Config.Name, context.Config.Given, context.Capture.Given);
 
     /// <summary>Returns a state with the rules, in which each table whose rules have changed needs a copy.</summary>
@@ -58,7 +61,7 @@ internal sealed class PseudonymChange(
             var hidesMore = (changesFields && !rules.IsEmpty)
                 || changed.Exists(it => rules.Hides(table, it.Name) && !before.Withholds(table, it.Name));
             if (hidesMore && Stream is { } own && progress.Names is { Topic: var topic })
-                ReportTopic(table, own.Rename(topic), own.Migrations);
+                ReportTopic(table, TopicOf(table) ?? own.Rename(topic), own.Migrations);
             else if (progress.IsOwned && hidesMore && KeepsRows(table))
                 Report(table);
         }
