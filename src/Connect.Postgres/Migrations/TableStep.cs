@@ -190,11 +190,17 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
 
         // The stream may still have values of the column that had the name before.
         var takesName = known.State.Find(column.Name) is { } namesake
-            && (isHidden || !proofs.HasFlag(Proofs.DistinctTypes) || !IsReplaced(namesake, column, known, seen));
+            ? isHidden || !proofs.HasFlag(Proofs.DistinctTypes) || !IsReplaced(namesake, column, known, seen)
+            : FollowsUnseenColumn(column, known, seen);
         var lacksValue = column is { IsFilled: true, Fill: null };
         return hasNewFiles || isUncertain || takesName || lacksValue || (isHidden && column.IsFilled)
             ? plain with { IsRewritten = true } : column;
     }
+
+    /// <summary>Whether a column was added before this one and dropped again, so that its name is unknown.</summary>
+    private static bool FollowsUnseenColumn(ColumnDefinition column, TrackedTable known, TrackedTable seen) =>
+        Enumerable.Range(known.LastNumber + 1, Math.Max(0, column.Id - known.LastNumber - 1))
+            .Any(number => seen.State.Find(number) is null);
 
     /// <summary>Events follow the catalog's NOT NULL, which may be dropped again before a migration has it.</summary>
     private static bool MayHaveBeenRequired(ColumnDefinition column, TrackedTable known) => known.IsLoose

@@ -217,6 +217,19 @@ public sealed class StreamCommandTests(PipelineServers servers) : IClassFixture<
         Assert.Equal(7, (int?)Events(Orders)[1]["after"]!["fee"]);
     }
 
+    [Theory]
+    [InlineData("ALTER TABLE orders DROP fee; ALTER TABLE orders ADD fee int")]
+    [InlineData("ALTER TABLE orders ADD later int, DROP fee; ALTER TABLE orders RENAME later TO fee")]
+    public async Task AColumnGetsNoValueOfANamesakeThatTheCatalogNeverShowed(string replacement)
+    {
+        await _server.RunAsync(0, "stream", _url, "--name", _name, "--compatibility", "0.7");
+
+        await MigrateAsync($"BEGIN; ALTER TABLE orders ADD fee int; UPDATE orders SET fee = 1; {replacement}; COMMIT");
+
+        Assert.Equal(["t"], await _source.LinesAsync("SELECT left((fee IS NULL)::text, 1) FROM orders"));
+        Assert.Null(Events(Orders)[^1]["after"]!["fee"]);
+    }
+
     [Fact]
     public async Task TheRowsAreSentIfTheirAnnouncementIsDeleted()
     {
