@@ -100,6 +100,7 @@ internal sealed record TableStep(TrackedTable Table, Migration? Migration)
         {
             Schema = relation.Schema,
             Name = relation.Name,
+            Parked = null,
             Key = key,
             Partitions = [.. kept, .. now.Select(partition => partition with { IsRequired = kept.Count > 0 })],
         };

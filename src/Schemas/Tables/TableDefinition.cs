@@ -26,6 +26,9 @@ internal sealed record TableDefinition(
     /// <summary>Its OID or object ID. Definitions with the same id have the same ids for their columns.</summary>
     public string? Id { get; init; }
 
+    /// <summary>PostgreSQL: null unless the capture has made up its name, in the middle of a swap of names.</summary>
+    public PendingRename? Parked { get; init; }
+
     /// <summary>PostgreSQL: the extension that creates the table; null for a user's table.</summary>
     public string? Extension { get; init; }
 
@@ -193,6 +196,9 @@ internal sealed record ColumnDefinition(int Id, string Name, string Type)
         Catalog = Catalog,
     };
 }
+
+/// <summary>The full names that a table has in the source before and after a rename.</summary>
+internal sealed record PendingRename(string From, string To);
 
 /// <param name="Id">Stays the same when the label is renamed.</param>
 /// <param name="Type">The enum's quoted name.</param>

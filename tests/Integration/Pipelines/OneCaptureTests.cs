@@ -213,6 +213,42 @@ public sealed class OneCaptureTests(PipelineServers servers) : IClassFixture<Pip
         Assert.Equal(["1", "2"], await _copy.LinesAsync("TABLE refunds"));
     }
 
+    [Theory]
+    [InlineData("--tables people,staff", "--exclude people,staff")]
+    [InlineData("--tables people,staff --mask people.card,staff.card", "--exclude people,staff")]
+    [InlineData("--tables people,staff --mask people.card,staff.card", "--tables people,staff,orders")]
+    public async Task ASwapOfNamesChangesNoReadersTablesOrMasks(string ofPipeline, string ofStream)
+    {
+        const string Oids = "SELECT oid::text FROM pg_class WHERE relname IN ('people', 'staff')";
+        await _source.RunAsync($"""
+            SET LOCAL ROLE {_name};
+            CREATE TABLE staff (id int PRIMARY KEY, card text); INSERT INTO staff VALUES (7, 'card-seven')
+            """);
+        await StartAsync("0.7");
+        await ReplicateAsync(ofPipeline.Split(' '));
+        await StreamAsync(ofStream.Split(' '));
+        await _server.RunAsync(0, "pipeline", "wait", _name);
+        await _server.RunAsync(0, "pipeline", "wait", Stream);
+        var (tables, topics) = (await _copy.LinesAsync(Oids), TableTopics());
+
+        await _source.RunAsync("""
+            ALTER TABLE people RENAME TO aside; ALTER TABLE staff RENAME TO people; ALTER TABLE aside RENAME TO staff;
+            INSERT INTO people VALUES (8, 'card-eight')
+            """);
+        await _source.RunAsync("INSERT INTO staff VALUES (3, 'card-three'); INSERT INTO orders VALUES (3, 3, 3.30)");
+        await _server.RunAsync(0, "pipeline", "wait", _name);
+        await _server.RunAsync(0, "pipeline", "verify", Stream);
+
+        var card = ofPipeline.Contains("--mask", StringComparison.Ordinal) ? "'***'" : "card";
+        foreach (var table in (string[])["people", "staff"])
+        {
+            Assert.Equal(await _source.LinesAsync($"SELECT id || ' ' || {card} FROM {table}"),
+                await _copy.LinesAsync($"SELECT id || ' ' || card FROM {table}"));
+        }
+        Assert.Equal(tables, await _copy.LinesAsync(Oids));
+        Assert.Equal(topics, TableTopics());
+    }
+
     [Fact]
     public async Task WithoutTheSettingAFileGivesAStreamItsOwnTopicsAgain()
     {

@@ -188,8 +188,10 @@ internal sealed class TableMigrations(
             return;
         }
         var isFree = Tables.Values.All(other => other.State.FullName != found.FullName);
-        await ChangeAsync(table, isFree && found.Schema == table.State.Schema ? table.State with { Name = found.Name }
-            : table.State with { Name = $"millrace_{table.Oid}" }, cancellation);
+        var moved = isFree && found.Schema == table.State.Schema
+            ? table.State with { Name = found.Name }
+            : table.State with { Name = $"millrace_{table.Oid}", Parked = new(table.State.FullName, found.FullName) };
+        await ChangeAsync(table, moved, cancellation);
     }
 
     private Task ChangeAsync(TrackedTable table, TableDefinition state, CancellationToken cancellation) => StepAsync(

@@ -79,8 +79,11 @@ internal sealed class HiddenColumns(ConnectorConfig config, Func<TableDefinition
         return table with { Columns = [.. columns] };
     }
 
-    private IEnumerable<ColumnRule> RulesOf(TableDefinition table, string column) => _rules.Where(rule => rule.Selects(
-        new RuleColumn(aliasesOf(table).Prepend(table.FullName).Select(name => $"{name}.{column}"), [])));
+    private IEnumerable<ColumnRule> RulesOf(TableDefinition table, string column)
+    {
+        var names = aliasesOf(table).Prepend(table.Parked?.From ?? table.FullName);
+        return _rules.Where(rule => rule.Selects(new RuleColumn(names.Select(name => $"{name}.{column}"), [])));
+    }
 
     /// <summary>A reader's rules come after those of its capture, which must have kept its masks too.</summary>
     private bool KeepsMasks(Migration migration)

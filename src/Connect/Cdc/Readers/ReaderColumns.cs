@@ -19,7 +19,7 @@ internal sealed class ReaderColumns(SourceKind kind, ConnectorConfig config, Rea
 
     /// <summary>The definitions of the reader's tables.</summary>
     public List<TableDefinition> TablesIn(string? state) =>
-        state is null ? [] : [.. kind.DefinitionsIn(state).Where(table => own.Selects(table.FullName))];
+        state is null ? [] : [.. kind.DefinitionsIn(state).Where(own.Takes)];
 
     /// <summary>The tables whose rows the reader now gets otherwise than under its earlier lists.</summary>
     public List<string> ChangedSince(IReadOnlyDictionary<string, string> earlier, string? state)

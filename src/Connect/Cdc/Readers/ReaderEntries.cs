@@ -120,7 +120,7 @@ internal sealed class ReaderEntries(
         var creation = new Migration(migration.Product, null, after) { Prerequisites = migration.Prerequisites };
         return [CopyEntry.Of([table.FullName], CopyCause.RenamedIntoSelection), Published(change, creation)];
 
-        TableDefinition? Selected(TableDefinition? it) => it is not null && own.Selects(it.FullName) ? it : null;
+        TableDefinition? Selected(TableDefinition? it) => it is not null && own.Takes(it) ? it : null;
     }
 
     private ChangeEntry Published(ChangeEntry change, Migration migration)
