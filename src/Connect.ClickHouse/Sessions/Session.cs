@@ -174,9 +174,9 @@ internal sealed class Session : IDisposable
         {
             return await request;
         }
-        catch (HttpRequestException e) when (e.InnerException is AuthenticationException refused)
+        catch (HttpRequestException e) when (e.InnerException is AuthenticationException)
         {
-            throw new ConnectorException($"the TLS handshake with ClickHouse failed: {refused.Message}",
+            throw new ConnectorException($"the TLS handshake with ClickHouse failed: {e.GetBaseException().Message}",
                 "check the port and the truststore. For HTTP, give sslmode=disable in a URL, or ssl=false", e);
         }
         catch (ClickHouseServerException e)

@@ -277,9 +277,10 @@ internal sealed class SearchClient : IDisposable
                 || (expected is not null && TypeOf(json) == expected)
                 ? json : throw Failure((int)response.StatusCode, json);
         }
-        catch (HttpRequestException e) when (e.InnerException is AuthenticationException refused)
+        catch (HttpRequestException e) when (e.InnerException is AuthenticationException)
         {
-            throw new ConnectorException($"the TLS handshake with the search server failed: {refused.Message}",
+            throw new ConnectorException(
+                $"the TLS handshake with the search server failed: {e.GetBaseException().Message}",
                 $"check connection.url and {SearchProperties.Authorities}", e);
         }
 

@@ -51,8 +51,9 @@ public static class DriverHost
             }
             catch (Exception e) when (e is SqlException or InvalidOperationException or ArgumentException)
             {
-                // Only the inner exception says why a certificate was refused.
-                var error = e.InnerException is AuthenticationException tls ? $"{e.Message} {tls.Message}" : e.Message;
+                // Only the innermost exception says why a certificate was refused.
+                var error = e.InnerException is AuthenticationException
+                    ? $"{e.Message} {e.GetBaseException().Message}" : e.Message;
                 return new DriverResponse(null, error, (e as SqlException)?.Number ?? 0,
                     IsLost: e is not ArgumentException && _connection.State != ConnectionState.Open);
             }

@@ -110,6 +110,7 @@ internal static class PostgresErrors
         var text = Cause(error) switch
         {
             PostgresException e => $"{e.MessageText}{(e.Detail is null ? "" : $"; {e.Detail}")} ({e.SqlState})",
+            AuthenticationException { InnerException: null } refused => refused.Message,
             _ when error.GetBaseException().Message is var root
                 && !error.Message.Contains(root, StringComparison.Ordinal) => $"{error.Message.TrimEnd('.')}: {root}",
             _ => error.Message,
@@ -133,10 +134,15 @@ internal static class PostgresErrors
     };
 
     /// <summary>
-    /// Unwraps an error. Npgsql and <see cref="SqlSession"/> wrap all but the server errors of Npgsql's own sessions.
+    /// Unwraps an error. Npgsql and <see cref="SqlSession"/> wrap all but the server errors of Npgsql's own sessions,
+    /// and a handshake wraps what <see cref="PostgresTls"/> throws about the server's certificate.
     /// </summary>
-    private static Exception Cause(Exception error) =>
-        error is NpgsqlException { InnerException: { } inner } and not PostgresException ? inner : error;
+    private static Exception Cause(Exception error)
+    {
+        var cause = error is NpgsqlException { InnerException: { } inner } and not PostgresException ? inner : error;
+        return cause is AuthenticationException { InnerException: AuthenticationException or IOException }
+            ? cause.InnerException : cause;
+    }
 
     /// <summary>
     /// Whether the exported snapshot no longer exists. The SQLSTATE varies by version and is not unique.
