@@ -38,15 +38,16 @@ public sealed partial class FeedTests
     {
         await CreateAsync("logs");
         using var loggers = LoggerFactory.Create(logging => logging.AddOpenTelemetry(
-            telemetry => telemetry.AddOtlpExporter((exporter, processor) =>
+            telemetry => telemetry.AddOtlpExporter(exporter =>
             {
                 exporter.Endpoint = new Uri(server.Http.BaseAddress!, "/v1/logs");
                 exporter.Protocol = OtlpExportProtocol.HttpProtobuf;
-                processor.ExportProcessorType = OpenTelemetry.ExportProcessorType.Simple;
             })));
 
         loggers.CreateLogger("ward").LogWarning("{Bed} {Change} {Celsius}", "é", -5, 36.6);
 
+        // The exporter sends its batches in the background.
+        await Poll.Until(async () => (await ValuesOfAsync("logs")).Count > 0, () => "no log record has arrived");
         var log = Assert.Single(await ValuesOfAsync("logs"));
         var values = log["attributes"]!;
         Assert.Equal("é -5 36.6", $"{values["Bed"]} {values["Change"]} {values["Celsius"]}");

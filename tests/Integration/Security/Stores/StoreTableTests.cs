@@ -32,6 +32,8 @@ public sealed class StoreTableTests
             await Task.WhenAny(accepting, connecting);
             if (connecting.IsFaulted && !witness.HasClient)
                 await connecting;
+            var failure = await Record.ExceptionAsync(() => accepting);
+            Assert.True(failure is null, $"{name}: {failure}");
             var presented = await accepting;
             await deadline.CancelAsync();
             _ = await Record.ExceptionAsync(() => connecting); // The witness does not respond.
