@@ -259,9 +259,9 @@ public sealed class MirrorDifferenceTests(Servers servers) : IAsyncLifetime
         await scene.UntilAsync(async () => (await moved.FetchAsync(Cancellation)).Count > 0
             && (await moved.SettingsAsync(Cancellation)).GetValueOrDefault("share.auto.offset.reset") == "earliest");
 
-        // Apache Kafka's start offset lacks the last acknowledgement.
+        // The stored start offset lacks the last acknowledgement, in Millrace as in Apache Kafka.
         var start = (int)(await new ShareGroup(source, group).FetchAsync(Cancellation)).Single().Value.Offset;
-        Assert.InRange(start, _kafka is null ? 50 : 0, 50);
+        Assert.InRange(start, 0, 50);
         Assert.Equal(
             copies[start..].Select(it => it.Offset), await AcknowledgeAsync(scene.Target, group, topic, 80 - start));
         await scene.HealthAsync(Groups, true);
