@@ -17,6 +17,7 @@ namespace Millrace.Integration.Pipelines;
 public sealed class EraseEverywhereTests
 {
     private const int People = 6, Nobody = -1;
+    private const string Letters = "strict-dead-letters";
 
     /// <summary>No reader has accounts and profiles. A memo has no foreign key, nor has people_too.</summary>
     private const string Tables = """
@@ -44,11 +45,11 @@ public sealed class EraseEverywhereTests
     private TestDatabase _shop = null!;
     private TestDatabase _copy = null!;
     private Random _random = null!;
+    private int _seed;
     private bool _drawsAll, _hasTopics, _topicsFollowNames;
     private string _people = "people";
 
-    public static TheoryData<int, string> Seeds =>
-        [.. Enumerable.Range(1, 12).Select(seed => (seed, seed % 2 == 0 ? "0.7" : "0.6"))];
+    public static TheoryData<int[]> Seeds => [.. Enumerable.Range(1, 12).Chunk(3)];
 
     [Fact]
     public Task WhatRemainsIsNamed() => RunAsync(0, "0.7");
@@ -56,14 +57,20 @@ public sealed class EraseEverywhereTests
     [Fact(Explicit = true)]
     public Task WhatRemainsIsNamedWithEarlierDefaults() => RunAsync(0, "0.6");
 
+    /// <summary>A seed mostly waits for readers to store their positions, so several run at once.</summary>
     [Theory(Explicit = true)]
     [MemberData(nameof(Seeds))]
-    public Task WhatRemainsIsNamedForOtherSeeds(int seed, string defaults) => RunAsync(seed, defaults);
+    public Task WhatRemainsIsNamedForOtherSeeds(int[] seeds) => Task.WhenAll(seeds.Select(async seed =>
+    {
+        var failure = await Record.ExceptionAsync(
+            () => new EraseEverywhereTests().RunAsync(seed, seed % 2 == 0 ? "0.7" : "0.6"));
+        Assert.True(failure is null, $"seed {seed}: {failure}");
+    }));
 
     private async Task RunAsync(int seed, string defaults)
     {
         PrivatePostgres.Require();
-        (_random, _drawsAll) = (new Random(seed), seed == 0);
+        (_seed, _random, _drawsAll) = (seed, new Random(seed), seed == 0);
         await using var postgres = await PrivatePostgres.LeaseAsync();
         string[] settings = ["log.cleaner.backoff.ms=200", "log.segment.delete.delay.ms=1000"];
         await using var server = _server = await MillraceServer.Start(
@@ -79,8 +86,7 @@ public sealed class EraseEverywhereTests
         var (deleted, overwritten, bystander) = (order[0], order[1], order[2]);
         await ChangeAsync(deleted, overwritten, bystander);
         await ForgetAsync(deleted, overwritten);
-        TestContext.Current.TestOutputHelper?.WriteLine(
-            $"table {_people}, topics {_hasTopics}, by name {_topicsFollowNames}, keys {string.Join(' ', _keys)}");
+        Print($"table {_people}, topics {_hasTopics}, by name {_topicsFollowNames}, keys {string.Join(' ', _keys)}");
         var ofOthers = ValuesInTopics(it => it.Person != deleted && it.Person != overwritten);
         var rowsOfOthers = (await RowsInTargetAsync()).FindAll(it => _planted.Exists(
             planted => planted.Person != deleted && planted.Person != overwritten && it.Row.Contains(planted.Value)));
@@ -114,6 +120,8 @@ public sealed class EraseEverywhereTests
         await AwaitReadersAsync();
         await server.RunAsync(0, "pipeline", "verify", "main");
     }
+
+    private void Print(string line) => TestContext.Current.TestOutputHelper?.WriteLine($"seed {_seed}: {line}");
 
     private bool Draw() => _drawsAll || _random.Next(2) == 0;
 
@@ -201,13 +209,18 @@ public sealed class EraseEverywhereTests
         foreach (var person in new[] { deleted, overwritten }.Where(_ => Draw()).ToList())
             await MoveAsync(person, _keys[person] + 100);
         await AwaitReadersAsync();
-        if (!_drawsAll && Draw())
+        var swaps = !_drawsAll && Draw();
+        if (swaps)
             await SwapAsync(deleted, overwritten);
         else if (Draw())
             await _shop.RunAsync($"ALTER TABLE people RENAME TO {_people = "people_renamed"}");
         if (Draw())
             await _shop.RunAsync("DROP TABLE memos");
         await UpdateAllAsync();
+
+        // The swap has hidden the former key. An order that has referred to it may be another's, and stays whole.
+        if (swaps && _topicsFollowNames && _keys[deleted] != deleted)
+            Doubt(deleted, "orders", ^0);
         if (Draw())
             await MoveAsync(deleted, _keys[deleted] + 200);
         if (_keys[deleted] == deleted + 300 && Draw())
@@ -306,7 +319,7 @@ public sealed class EraseEverywhereTests
         Assert.True(code is 0 or 7, command.Errors);
         var places = JsonNode.Parse(await output)!["places"]!.AsArray().OfType<JsonNode>().ToList();
         foreach (var it in places)
-            TestContext.Current.TestOutputHelper?.WriteLine($"{it["kind"]} {it["name"]} {it["state"]}: {it["detail"]}");
+            Print($"{it["kind"]} {it["name"]} {it["state"]}: {it["detail"]}");
         Assert.True(code == 0, _server.AllErrors);
 
         // The lines about keys and readers do not say that values stay.
@@ -365,6 +378,14 @@ public sealed class EraseEverywhereTests
         Assert.Empty(places.Except(named));
     }
 
-    private async Task AssertGoneAsync(int person, params string[] tables) => Assert.Empty(await PlacesOfAsync(
-        [.. _planted.Where(it => it.Person == person && tables.Contains(it.Table)).Select(it => it.Value)]));
+    /// <summary>A refused delete stays, with any old values, because its sink still needs it.</summary>
+    private async Task AssertGoneAsync(int person, params string[] tables)
+    {
+        var refused = ReadTopics().FindAll(it => it.Topic == Letters && it.AllText.Contains("\"op\":\"d\""));
+        var values = _planted.Where(it => it.Person == person && tables.Contains(it.Table)).Select(it => it.Value)
+            .ToLookup(value => refused.Exists(letter => letter.AllText.Contains(value)));
+        Assert.Empty(await PlacesOfAsync([.. values[false]]));
+        foreach (var value in values[true])
+            Assert.Equal([Letters], await PlacesOfAsync([value]));
+    }
 }
