@@ -67,8 +67,8 @@ internal sealed class CommittingGroup : IAsyncDisposable
             var written = Written(partition);
             Assert.True(
                 written.Contains(offset) && written.IndexOf(offset) < written.LastIndexOf(held[partition]),
-                $"{partition}: {offset} was acknowledged, {held[partition]} is committed, the log ends with "
-                + string.Join(", ", written.TakeLast(20)));
+                $"{partition}: {offset} was acknowledged, {held[partition]} is committed, and the log has "
+                + string.Join(", ", written.SkipWhile(it => it < held[partition]).Take(200)));
         }
     }
 

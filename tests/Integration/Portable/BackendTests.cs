@@ -18,7 +18,7 @@ public sealed class BackendTests
     {
         await using var server = await MillraceServer.Start([.. Portable, .. Faults.Load.Settings]);
 
-        await AssertThatKillsLoseNothing(server, kills: 1);
+        await AssertThatKillsLoseNothing(server, kills: 1, server.Kill);
 
         Assert.Contains("using the portable back end", server.AllErrors);
     }
@@ -70,13 +70,13 @@ public sealed class BackendTests
         folder.Delete(recursive: true);
     }
 
-    internal static async Task AssertThatKillsLoseNothing(MillraceServer server, int kills)
+    internal static async Task AssertThatKillsLoseNothing(MillraceServer server, int kills, Func<Task> kill)
     {
         await using var load = new Faults.Load(server);
-        for (var kill = 0; kill < kills; kill++)
+        for (var round = 0; round < kills; round++)
         {
             await load.Bear(2_000);
-            await load.BearStop(server.Kill, server.StartAgain);
+            await load.BearStop(kill, server.StartAgain);
         }
 
         await load.Finish();

@@ -80,7 +80,11 @@ public sealed class WindowsTests(Wine wine) : IClassFixture<Wine>
     {
         await using var server = await StartAsync(Faults.Load.Settings);
 
-        await BackendTests.AssertThatKillsLoseNothing(server, kills: 3);
+        await BackendTests.AssertThatKillsLoseNothing(server, kills: 3, async () =>
+        {
+            await server.Kill();
+            await wine.RebootAsync();
+        });
     }
 
     [Fact]

@@ -6,6 +6,12 @@ namespace Millrace.Integration.Portable;
 /// </summary>
 public sealed class Wine : IAsyncLifetime
 {
+    private const string Stop = "wineserver -k; wineserver -w";
+
+    /// <summary>Wine's services outlive idle minutes, so no test's process starts them. The overrides prevent two
+    /// downloads.</summary>
+    private const string Boot = "wineserver -p300 && WINEDLLOVERRIDES='mscoree=;mshtml=' wineboot -i";
+
     private static readonly string? Build = Environment.GetEnvironmentVariable("MILLRACE_WINDOWS_PROGRAM");
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("millrace-wine-");
@@ -48,20 +54,21 @@ public sealed class Wine : IAsyncLifetime
     /// <summary>Ends a process, given its id in Windows, as the task manager does.</summary>
     public Task KillAsync(int id) => ShellAsync($"wine taskkill /f /pid {id}");
 
+    /// <summary>Closes the connections of a killed program. Windows does that, but Wine's server can keep them open.
+    /// </summary>
+    public Task RebootAsync() => ShellAsync($"{Stop}; {Boot}");
+
     public async ValueTask DisposeAsync()
     {
         if (_boot.IsValueCreated)
-            await ShellAsync("wineserver -k; wineserver -w");
+            await ShellAsync(Stop);
         _folder.Delete(recursive: true);
     }
 
-    /// <summary>Wine's services outlive idle minutes, so no test's process starts them. The overrides prevent two
-    /// downloads.</summary>
     private async Task BootAsync()
     {
         await File.WriteAllTextAsync(Script, $"#!/bin/sh\n{Variables}\nexec wine '{Build}' \"$@\"\n");
-        await ShellAsync($"chmod +x '{Script}' && mkdir \"$WINEPREFIX\" && wineserver -p300 "
-            + "&& WINEDLLOVERRIDES='mscoree=;mshtml=' wineboot -i");
+        await ShellAsync($"chmod +x '{Script}' && mkdir \"$WINEPREFIX\" && {Boot}");
     }
 
     private Task<string> ShellAsync(string commands) =>
