@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Security.Cryptography;
 using Millrace.Protocol.Records;
 
@@ -11,9 +12,10 @@ internal static class ReplicaFiles
     public static List<string> Differences(IReadOnlyList<Machine> machines, string[] tiered) =>
     [
         .. from partition in Partitions(machines, tiered)
-           let digests = machines.Select(machine => Digest(Path.Combine(machine.Data, partition))).ToList()
-           where digests.Distinct().Count() > 1
-           select $"{partition} has {string.Join(", ", digests)}",
+           let replicas = machines.Select(machine => Read(Path.Combine(machine.Data, partition))).ToList()
+           let difference = DifferenceOf(replicas, isCompacted: partition.StartsWith("__", StringComparison.Ordinal))
+           where difference is not null
+           select $"{partition} has {difference}",
     ];
 
     public static IEnumerable<string> Partitions(IReadOnlyList<Machine> machines, string[] tiered) => machines
@@ -23,21 +25,57 @@ internal static class ReplicaFiles
         .Where(name => !tiered.Contains(name[..name.LastIndexOf('-')]))
         .Where(name => !name.StartsWith(ScratchTopic.Prefix, StringComparison.Ordinal));
 
-    /// <summary>Replicas may roll segments at different offsets, and a last segment may end in zeros.</summary>
-    private static string Digest(string folder)
+    /// <summary>
+    /// Each replica compacts its closed segments at its own time. There, the batches that remain on several replicas
+    /// must be from the same append.
+    /// </summary>
+    private static string? DifferenceOf(List<Replica> replicas, bool isCompacted)
     {
-        var segments = Directory.Exists(folder) ? Directory.GetFiles(folder, "*.log") : []; // made by the first append
-        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var end = 0L;
-        foreach (var segment in segments.Order(StringComparer.Ordinal))
-        {
-            foreach (var batch in RecordBatch.Enumerate(File.ReadAllBytes(segment)))
-            {
-                hash.AppendData(batch.Bytes);
-                end = batch.LastOffset + 1;
-            }
-        }
+        var untouched = isCompacted ? replicas.Max(it => it.ActiveOffset) : 0;
+        var digests = replicas.ConvertAll(it => Digest(it, untouched));
+        if (digests.Distinct().Count() > 1)
+            return string.Join(", ", digests);
+        var appends = replicas.SelectMany(it => it.Batches).Select(it => it.Append).Distinct();
+        return appends.GroupBy(it => it.First).FirstOrDefault(it => it.Count() > 1) is { } diverged
+            ? string.Join(" and ", diverged) : null;
+    }
 
+    private static string Digest(Replica replica, long from)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        foreach (var batch in replica.Batches.Where(it => it.Append.First >= from))
+            hash.AppendData(batch.Bytes);
+        var end = Math.Max(replica.ActiveOffset, replica.Batches is [.., var last] ? last.Append.Last + 1 : 0);
         return $"{Convert.ToHexStringLower(hash.GetHashAndReset())[..16]} up to {end}";
     }
+
+    /// <summary>Replicas may roll segments at different offsets, and a last segment may end in zeros.</summary>
+    private static Replica Read(string folder)
+    {
+        var segments = Directory.Exists(folder) ? Directory.GetFiles(folder, "*.log") : []; // made by the first append
+        var batches = new List<Batch>();
+        var active = 0L;
+        try
+        {
+            foreach (var segment in segments.Order(StringComparer.Ordinal))
+            {
+                active = long.Parse(Path.GetFileNameWithoutExtension(segment), CultureInfo.InvariantCulture);
+                foreach (var it in RecordBatch.Enumerate(File.ReadAllBytes(segment)))
+                    batches.Add(new(new(it.BaseOffset, it.LastOffset, it.PartitionLeaderEpoch), it.Bytes.ToArray()));
+            }
+        }
+        catch (FileNotFoundException)
+        {
+            return Read(folder); // The cleaner has replaced a segment.
+        }
+        return new Replica(batches, active);
+    }
+
+    /// <param name="ActiveOffset">Where the last segment begins.</param>
+    private sealed record Replica(List<Batch> Batches, long ActiveOffset);
+
+    private sealed record Batch(Append Append, byte[] Bytes);
+
+    /// <summary>What compaction leaves of a batch's header.</summary>
+    private sealed record Append(long First, long Last, int LeaderEpoch);
 }

@@ -78,7 +78,8 @@ public sealed class WindowsTests(Wine wine) : IClassFixture<Wine>
     [Fact]
     public async Task KillsUnderLoadLoseNothing()
     {
-        await using var server = await StartAsync(Faults.Load.Settings);
+        // The test reads the history of the group's commits, which the cleaner removes sooner than Wine serves it.
+        await using var server = await StartAsync([.. Faults.Load.Settings, "--set", "log.cleaner.backoff.ms=3600000"]);
 
         await BackendTests.AssertThatKillsLoseNothing(server, kills: 3, async () =>
         {
