@@ -246,8 +246,10 @@ public sealed class MirrorDifferenceTests(Servers servers) : IAsyncLifetime
         var (topic, group) = (await scene.CreateTopicAsync("t"), scene.NameOf("g"));
         using RequestRouter source = new(new(scene.Source)), target = new(new(scene.Target));
         await new ShareGroup(source, group).SetAsync([new("share.auto.offset.reset", "earliest")], Cancellation);
-        Produce(scene.Source, topic, Numbers(0, 50));
-        await AcknowledgeAsync(scene.Source, group, topic, 50);
+        Produce(scene.Source, topic, Numbers(0, 49));
+        await AcknowledgeAsync(scene.Source, group, topic, 49);
+        Produce(scene.Source, topic, Numbers(49, 1));
+        await AcknowledgeAsync(scene.Source, group, topic, 1);
         Produce(scene.Source, topic, Numbers(50, 30));
 
         await scene.ConnectAsync(Records, "batch.size=7");
@@ -261,7 +263,7 @@ public sealed class MirrorDifferenceTests(Servers servers) : IAsyncLifetime
 
         // The stored start offset lacks the last acknowledgement, in Millrace as in Apache Kafka.
         var start = (int)(await new ShareGroup(source, group).FetchAsync(Cancellation)).Single().Value.Offset;
-        Assert.InRange(start, 0, 50);
+        Assert.InRange(start, 49, 50);
         Assert.Equal(
             copies[start..].Select(it => it.Offset), await AcknowledgeAsync(scene.Target, group, topic, 80 - start));
         await scene.HealthAsync(Groups, true);
