@@ -30,17 +30,17 @@ internal sealed class Copier(Clients clients, Ledger ledger, Action<string> onEr
     {
         while (!stop.IsCancellationRequested)
         {
-            var call = new Stopwatch();
+            var call = new WatchedCall();
             var run = Task.Factory.StartNew(
                 () => CopyUntilError(call, stop), CancellationToken.None, TaskCreationOptions.LongRunning,
                 TaskScheduler.Default);
-            while (!run.Wait(100, CancellationToken.None) && call.Elapsed < CallTimeout * 1.5)
+            while (!run.Wait(100, CancellationToken.None) && !call.IsOverdue)
                 continue;
             Hangs += run.IsCompleted ? 0 : 1;
         }
     }
 
-    private void CopyUntilError(Stopwatch call, CancellationToken stop)
+    private void CopyUntilError(WatchedCall call, CancellationToken stop)
     {
         using var producer = clients.Producer(transactionalId: "copier");
         using var consumer = clients.Consumer("copier");
@@ -52,16 +52,12 @@ internal sealed class Copier(Clients clients, Ledger ledger, Action<string> onEr
             for (var number = 1; !stop.IsCancellationRequested; number++)
                 Copy(consumer, producer, SendOffsets, aborts: number % AbortEvery == 0);
 
-            void SendOffsets(long[] next)
-            {
-                call.Restart();
-                producer.SendOffsetsToTransaction(Positions(next), group, CallTimeout);
-                call.Reset();
-            }
+            void SendOffsets(long[] next) =>
+                call.Run(() => producer.SendOffsetsToTransaction(Positions(next), group, CallTimeout));
         }
         catch (KafkaException failure)
         {
-            onError($"The copier got {failure.Error.Code}: {failure.Message}");
+            onError($"The copier got {failure.Error.Code} after {Hangs} hangs: {failure.Message}");
         }
     }
 
@@ -116,6 +112,24 @@ internal sealed class Copier(Clients clients, Ledger ledger, Action<string> onEr
             }
 
             sendOffsets(next);
+        }
+    }
+
+    /// <summary>One thread makes the call and another watches it, which a Stopwatch does not allow.</summary>
+    private sealed class WatchedCall
+    {
+        private const long NotRunning = -1;
+
+        private long _startedAt = NotRunning;
+
+        public bool IsOverdue => Volatile.Read(ref _startedAt) is var start and not NotRunning
+            && Stopwatch.GetElapsedTime(start) > CallTimeout * 1.5;
+
+        public void Run(Action call)
+        {
+            Volatile.Write(ref _startedAt, Stopwatch.GetTimestamp());
+            call();
+            Volatile.Write(ref _startedAt, NotRunning);
         }
     }
 }

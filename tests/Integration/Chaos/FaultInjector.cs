@@ -277,7 +277,8 @@ internal sealed partial class FaultInjector(ChaosCluster cluster, Workload workl
         }
 
         await workload.Progress();
-        Assert.Empty(workload.Errors.Skip(errors));
+        var seen = workload.Errors.Skip(errors).ToList();
+        Assert.True(seen is [], $"Clients saw errors in a rolling restart: {string.Join("; ", seen)}");
         return "no client saw an error";
     }
 }
