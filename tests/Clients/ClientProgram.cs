@@ -1,5 +1,3 @@
-using System.Diagnostics;
-using System.Globalization;
 using Confluent.Kafka;
 using Millrace.Shared;
 
@@ -28,8 +26,6 @@ internal sealed record ClientProgram(string Program, string[] Arguments, Func<Me
     public const string KafkaJs = "kafkajs";
     public const string Platformatic = "@platformatic/kafka";
     public const string Java = "Java";
-
-    private const int PlatformaticsNode = 20;
 
     public static readonly string[] Languages = [KafkaPython, ConfluentPython, KafkaJs, Platformatic, Java];
 
@@ -71,11 +67,6 @@ internal sealed record ClientProgram(string Program, string[] Arguments, Func<Me
         Assert.SkipWhen(
             Environment.GetEnvironmentVariable("MILLRACE_NODES") == "3",
             "@platformatic/kafka repeats requests at a former leader, and crashes on a broker that it has not cached");
-        using var node = Process.Start(new ProcessStartInfo("node", "--version") { RedirectStandardOutput = true })!;
-        var version = node.StandardOutput.ReadToEnd().Trim();
-        Assert.SkipUnless(
-            int.Parse(version.Split('.')[0].TrimStart('v'), CultureInfo.InvariantCulture) >= PlatformaticsNode,
-            $"@platformatic/kafka needs Node {PlatformaticsNode}, here is {version}");
         return [Source("js", "platformatic.mjs")];
     }
 }

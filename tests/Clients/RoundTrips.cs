@@ -7,11 +7,9 @@ public sealed class RoundTrips(BrokerUnderTest broker)
 {
     public static readonly string[] Codecs = ["none", "gzip", "snappy", "lz4", "zstd"];
 
-    /// <summary>@platformatic/kafka has zstd from Node 22.15 on only.</summary>
     public static IEnumerable<TheoryDataRow<string, string>> Clients =>
         from client in ClientProgram.Languages
         from codec in Codecs
-        where (client, codec) != (ClientProgram.Platformatic, "zstd")
         select new TheoryDataRow<string, string>(client, codec).WithTrait(ClientTable.Client, client);
 
     public static TheoryData<string> CodecNames => [.. Codecs];
