@@ -24,7 +24,7 @@ internal sealed class Copier(Clients clients, Ledger ledger, Action<string> onEr
     /// <summary>
     /// librdkafka 2.16 can wait in SendOffsetsToTransaction beyond any timeout, without connecting, for a coordinator
     /// that left the metadata and returned. No broker can cause or prevent a missed timeout, and the next producer
-    /// fences the abandoned one.
+    /// fences the abandoned one. That one may wake up during a later fault, to which its error does not belong.
     /// </summary>
     public void Run(CancellationToken stop)
     {
@@ -36,7 +36,10 @@ internal sealed class Copier(Clients clients, Ledger ledger, Action<string> onEr
                 TaskScheduler.Default);
             while (!run.Wait(100, CancellationToken.None) && !call.IsOverdue)
                 continue;
-            Hangs += run.IsCompleted ? 0 : 1;
+            if (run.IsCompleted)
+                continue;
+            call.IsAbandoned = true;
+            Hangs++;
         }
     }
 
@@ -57,7 +60,8 @@ internal sealed class Copier(Clients clients, Ledger ledger, Action<string> onEr
         }
         catch (KafkaException failure)
         {
-            onError($"The copier got {failure.Error.Code} after {Hangs} hangs: {failure.Message}");
+            if (!call.IsAbandoned)
+                onError($"The copier got {failure.Error.Code} after {Hangs} hangs: {failure.Message}");
         }
     }
 
@@ -121,6 +125,8 @@ internal sealed class Copier(Clients clients, Ledger ledger, Action<string> onEr
         private const long NotRunning = -1;
 
         private long _startedAt = NotRunning;
+
+        public bool IsAbandoned { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
         public bool IsOverdue => Volatile.Read(ref _startedAt) is var start and not NotRunning
             && Stopwatch.GetElapsedTime(start) > CallTimeout * 1.5;
