@@ -15,6 +15,7 @@ internal sealed partial class Machine : IAsyncDisposable
     private readonly Volume _volume;
     private readonly ClusterNode _node;
     private readonly string _clockFile;
+    private readonly Dictionary<string, long> _lostRolls = []; // by partition
 
     /// <param name="clockLibrary">The path of libfaketime; null to leave the clock alone.</param>
     public Machine(int id, NetworkNamespace host, Volume volume, string? clockLibrary, IEnumerable<string> settings)
@@ -50,6 +51,13 @@ internal sealed partial class Machine : IAsyncDisposable
     private int? ProcessId { get; set; }
 
     private string Filler => Path.Combine(_volume.Path, "filler");
+
+    /// <summary>
+    /// The offset before which this node may have compacted a partition. That includes its lost disks, because a
+    /// replica that has copied the compacted log from them holds it in one segment.
+    /// </summary>
+    public long LastRoll(string partition) =>
+        Math.Max(_lostRolls.GetValueOrDefault(partition), ReplicaFiles.ActiveOffset(Path.Combine(Data, partition)));
 
     public async Task Start()
     {
@@ -100,6 +108,8 @@ internal sealed partial class Machine : IAsyncDisposable
     public async Task LoseDisk()
     {
         await Remount();
+        foreach (var folder in new DirectoryInfo(Data).GetDirectories())
+            _lostRolls[folder.Name] = LastRoll(folder.Name);
         _node.Wipe();
     }
 

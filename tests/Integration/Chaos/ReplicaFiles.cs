@@ -13,7 +13,8 @@ internal static class ReplicaFiles
     [
         .. from partition in Partitions(machines, tiered)
            let replicas = machines.Select(machine => Read(Path.Combine(machine.Data, partition))).ToList()
-           let difference = DifferenceOf(replicas, isCompacted: partition.StartsWith("__", StringComparison.Ordinal))
+           let isCompacted = partition.StartsWith("__", StringComparison.Ordinal)
+           let difference = DifferenceOf(replicas, isCompacted ? machines.Max(it => it.LastRoll(partition)) : 0)
            where difference is not null
            select $"{partition} has {difference}",
     ];
@@ -25,13 +26,23 @@ internal static class ReplicaFiles
         .Where(name => !tiered.Contains(name[..name.LastIndexOf('-')]))
         .Where(name => !name.StartsWith(ScratchTopic.Prefix, StringComparison.Ordinal));
 
+    /// <summary>Where the last segment in a partition's folder begins.</summary>
+    public static long ActiveOffset(string folder) => Segments(folder).Select(BaseOffset).LastOrDefault();
+
+    /// <summary>A partition's folder is made by the first append.</summary>
+    private static IEnumerable<string> Segments(string folder) =>
+        Directory.Exists(folder) ? Directory.GetFiles(folder, "*.log").Order(StringComparer.Ordinal) : [];
+
+    private static long BaseOffset(string segment) =>
+        long.Parse(Path.GetFileNameWithoutExtension(segment), CultureInfo.InvariantCulture);
+
     /// <summary>
     /// Each replica compacts its closed segments at its own time. There, the batches that remain on several replicas
     /// must be from the same append.
     /// </summary>
-    private static string? DifferenceOf(List<Replica> replicas, bool isCompacted)
+    /// <param name="untouched">The offset from which no replica has compacted.</param>
+    private static string? DifferenceOf(List<Replica> replicas, long untouched)
     {
-        var untouched = isCompacted ? replicas.Max(it => it.ActiveOffset) : 0;
         var digests = replicas.ConvertAll(it => Digest(it, untouched));
         if (digests.Distinct().Count() > 1)
             return string.Join(", ", digests);
@@ -52,14 +63,13 @@ internal static class ReplicaFiles
     /// <summary>Replicas may roll segments at different offsets, and a last segment may end in zeros.</summary>
     private static Replica Read(string folder)
     {
-        var segments = Directory.Exists(folder) ? Directory.GetFiles(folder, "*.log") : []; // made by the first append
         var batches = new List<Batch>();
         var active = 0L;
         try
         {
-            foreach (var segment in segments.Order(StringComparer.Ordinal))
+            foreach (var segment in Segments(folder))
             {
-                active = long.Parse(Path.GetFileNameWithoutExtension(segment), CultureInfo.InvariantCulture);
+                active = BaseOffset(segment);
                 foreach (var it in RecordBatch.Enumerate(File.ReadAllBytes(segment)))
                     batches.Add(new(new(it.BaseOffset, it.LastOffset, it.PartitionLeaderEpoch), it.Bytes.ToArray()));
             }
