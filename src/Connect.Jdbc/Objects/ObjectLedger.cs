@@ -44,6 +44,9 @@ internal sealed record ObjectLedger(Dictionary<string, Reprint> Objects, bool Is
     /// <summary>The digest of the target's tables at the last reading.</summary>
     public string? Tables { get; set; }
 
+    /// <summary>Rises with each commit of statements, also of those that change nothing else in the ledger.</summary>
+    public long Revision { get; set; }
+
     [JsonIgnore]
     public bool AwaitsReading => Objects.Values.Any(it => it is { Given: not null, Printed: null });
 

@@ -12,6 +12,7 @@ namespace Millrace.Connect.Jdbc.Objects;
 internal sealed class ObjectStep(Database database, CutoverContext context, IOriginStore store) : ICutoverStep
 {
     private const int ReadAttempts = 3;
+    private const int MaxOutdatedReadings = 10;
 
     /// <summary>Bounds the locks that one transaction holds.</summary>
     private const int RenamesPerTransaction = 50;
@@ -47,10 +48,13 @@ internal sealed class ObjectStep(Database database, CutoverContext context, IOri
     {
         if (_reader is not { CanCopy: true })
             return;
-        var (catalogs, editor) = (await ReadAsync(_reader, cancellation), new ObjectEditor(database, context.Target));
-        RequireRestorable(catalogs);
-        await editor.BeginAsync(isUrgent: false, cancellation);
-        var ledger = await ObjectLedger.ReadAsync(store, cancellation);
+        var editor = new ObjectEditor(database, context.Target);
+        var (catalogs, ledger) = await BeginAsync(editor, async () =>
+        {
+            var read = await ReadAsync(_reader, cancellation);
+            RequireRestorable(read);
+            return read;
+        }, cancellation);
         var following = ledger with { IsActive = false, CompletedAt = null };
 
         // The way back must know the shared objects before the application can drop one.
@@ -98,6 +102,29 @@ internal sealed class ObjectStep(Database database, CutoverContext context, IOri
         }
     }
 
+    /// <summary>
+    /// Begins an editor's work with catalogs that are as new as the ledger. The pipeline follows the source's objects
+    /// during a cutover too, so a reading is repeated if the ledger has changed meanwhile.
+    /// </summary>
+    private async Task<(ObjectCatalogs Catalogs, ObjectLedger Ledger)> BeginAsync(
+        ObjectEditor editor, Func<Task<ObjectCatalogs>> read, CancellationToken cancellation)
+    {
+        for (var outdated = 0; outdated < MaxOutdatedReadings; outdated++)
+        {
+            var earlier = await ObjectLedger.ReadAsync(store, cancellation);
+
+            // The lock comes after the reading, because a migration may wait for it while it blocks pg_dump.
+            var catalogs = await read();
+            await editor.BeginAsync(isUrgent: false, cancellation);
+            var ledger = await ObjectLedger.ReadAsync(store, cancellation);
+            if (ledger.Encode() == earlier.Encode())
+                return (catalogs, ledger);
+            await database.AbortAsync(cancellation);
+        }
+        throw new ConnectorException("the pipeline keeps changing the target's objects, as the source does its own",
+            "stop the source's migrations, and repeat the command");
+    }
+
     private IEnumerable<Difference> Untranslated(ObjectCatalogs catalogs) => catalogs.Wanted.Values
         .Where(it => it.IsReprinted || it.Kind == Kinds.RowSecurity)
         .Select(it => new Difference(it.Kind, it.Name, $"it is not translated for {database.Dialect.Product}"))
@@ -108,11 +135,13 @@ internal sealed class ObjectStep(Database database, CutoverContext context, IOri
         // After a switch, the target's objects are the newer ones.
         if (_reader is not { CanCopy: true } || (context.Target.IsActive && phase != ObjectPhase.Activation))
             return;
-        var (catalogs, editor) = (await ReadAsync(_reader, cancellation), new ObjectEditor(database, context.Target));
-        if (phase == ObjectPhase.Cutover && await RenamePartitionIndexesAsync(catalogs, cancellation))
-            catalogs = await ReadAsync(_reader, cancellation);
-        await editor.BeginAsync(isUrgent: false, cancellation);
-        var ledger = await ObjectLedger.ReadAsync(store, cancellation);
+        var editor = new ObjectEditor(database, context.Target);
+        var (catalogs, ledger) = await BeginAsync(editor, async () =>
+        {
+            var read = await ReadAsync(_reader, cancellation);
+            var hasRenamed = phase == ObjectPhase.Cutover && await RenamePartitionIndexesAsync(read, cancellation);
+            return hasRenamed ? await ReadAsync(_reader, cancellation) : read;
+        }, cancellation);
         if (phase == ObjectPhase.Activation && catalogs.OnlyNamed is null)
         {
             // MySQL commits each statement, and the pipeline must not undo one.

@@ -61,6 +61,8 @@ internal sealed class Reconciliation(
         // A long list is cut, and a deletion looks for the switches in it.
         var withheld = NameList.Of(
             inactive[false].OrderBy(it => !ObjectRelease.NamesSwitch(it.Kind)).Select(it => $"{it.Kind} {it.Name}"));
+        if (editor.Statements > _committed)
+            ledger.Revision++;
         var stored = ledger with
         {
             Withheld = withheld.Length == 0 ? null : withheld,

@@ -106,6 +106,44 @@ public sealed class PostgresObjectTests(PipelineServers servers) : IClassFixture
     }
 
     [Fact]
+    public async Task AFunctionThatThePipelineCreatesDuringACutoverIsCreatedOnceAndStaysFollowed()
+    {
+        const string Function = "CREATE OR REPLACE FUNCTION answer() RETURNS int LANGUAGE sql AS";
+        await using var server = await ServerAsync(DumpProgram());
+        await using var pipeline = await NewAsync(server, "CREATE TABLE n (id int PRIMARY KEY, v int); "
+            + "CREATE INDEX missing ON n (v); CREATE VIEW shown AS TABLE n");
+        await pipeline.ReplicateAsync();
+
+        // The cutover's index waits for the pipeline's function, whose commit waits until the cutover has read.
+        await pipeline.Target.RunAsync("DROP INDEX missing", """
+            CREATE FUNCTION interleave() RETURNS event_trigger LANGUAGE plpgsql AS $$BEGIN
+              PERFORM pg_advisory_xact_lock(CASE tg_tag WHEN 'CREATE INDEX' THEN 1 ELSE 2 END);
+              WHILE NOT EXISTS (SELECT FROM pg_locks l JOIN pg_database d ON d.oid = l.database
+                  WHERE datname = current_database() AND locktype = 'advisory'
+                    AND CASE tg_tag WHEN 'CREATE INDEX' THEN objid = 2 ELSE NOT granted END)
+                  AND to_regproc('public.answer') IS NULL LOOP
+                PERFORM pg_sleep(0.05);
+              END LOOP;
+            END$$;
+            CREATE EVENT TRIGGER interleave ON ddl_command_start WHEN TAG IN ('CREATE INDEX', 'CREATE FUNCTION')
+              EXECUTE FUNCTION interleave();
+            ALTER EVENT TRIGGER interleave ENABLE ALWAYS
+            """);
+        var cutover = pipeline.CommandAsync(0, "cutover", "--accept", _name);
+        await UntilTargetAsync("SELECT count(*) FROM pg_stat_activity "
+            + "WHERE datname = current_database() AND wait_event = 'PgSleep'", "1");
+        await MigrateAsync(pipeline, $"{Function} 'SELECT 1'");
+
+        Assert.DoesNotContain("already exists", await cutover);
+        await pipeline.CommandAsync(0, "cutover", "--undo");
+        await MigrateAsync(pipeline, $"{Function} 'SELECT 2'");
+        await UntilTargetAsync("SELECT answer()", "2");
+
+        Task UntilTargetAsync(string query, string expected) => pipeline.UntilAsync(
+            async _ => (await pipeline.Target.LinesAsync(query)).Single() == expected, () => $"{expected}: {query}");
+    }
+
+    [Fact]
     public async Task WhatCannotBeCopiedIsNamedAndOpensNoRows()
     {
         await using var other = await PrivatePostgres.StartAsync();
