@@ -45,10 +45,7 @@ public sealed class TraceTests
         await postgres.SqlAsync("shop", "UPDATE orders SET note = 'shipped'");
         await WaitAsync(0, "--for", "topics");
         Assert.EndsWith("target waiting, topic done, group waiting", await TraceAsync(1, "orders", "7"));
-        await Poll.Until(
-            async () => (await WaitAsync(7, "--for", "groups", "--timeout", "3s"))
-                .Contains("billing", StringComparison.Ordinal),
-            () => server.Errors);
+        await UntilBillingIsBehindAsync("groups");
 
         ConsumeUntil("shipped");
         await server.RunAsync(0, "pipeline", "resume", "shop");
@@ -94,7 +91,7 @@ public sealed class TraceTests
         await server.StartAgain();
         await WaitAsync(0);
 
-        Assert.Contains("billing", await WaitAsync(7, "--for", "group:billing", "--timeout", "5s"));
+        await UntilBillingIsBehindAsync("group:billing");
         Assert.EndsWith("group waiting", await TraceAsync(1, "lines", "7", "1"));
         Assert.EndsWith("group done", await TraceAsync(0, "orders", "7"));
     }
@@ -296,6 +293,13 @@ public sealed class TraceTests
 
     private Task<string> WaitAsync(int code, params string[] options) =>
         _server.RunAsync(code, ["pipeline", "wait", "shop", .. options]);
+
+    /// <summary>Every wait must time out. One that does so before the capture is current names only the capture.
+    /// </summary>
+    private Task UntilBillingIsBehindAsync(string readers) => Poll.Until(
+        async () => (await WaitAsync(7, "--for", readers, "--timeout", "3s"))
+            .Contains("billing", StringComparison.Ordinal),
+        () => _server.Errors);
 
     /// <summary>Returns the operations, and each reader's kind and state.</summary>
     private async Task<string> TraceAsync(int code, params string[] row)
