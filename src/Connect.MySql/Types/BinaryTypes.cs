@@ -1,8 +1,8 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.MySql.Sessions;
+using Millrace.Protocol.Records;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
@@ -55,10 +55,10 @@ internal static class BinaryTypes
 
     private static void WriteHex(ReadOnlySpan<byte> bytes, JsonOutput output)
     {
-        var digits = ArrayPool<byte>.Shared.Rent(2 * bytes.Length);
+        var digits = RecordPool.Rent(2 * bytes.Length);
         Convert.TryToHexStringLower(bytes, digits, out var length);
         output.String(digits.AsSpan(0, length));
-        ArrayPool<byte>.Shared.Return(digits);
+        RecordPool.Return(digits);
     }
 
     private static void WriteUrlSafe(ReadOnlySpan<byte> bytes, JsonOutput output)

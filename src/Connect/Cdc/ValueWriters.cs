@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Millrace.Protocol.Records;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Cdc;
@@ -30,8 +31,8 @@ internal static class ValueWriters
 
     private static void WriteHexAsBase64(ReadOnlySpan<byte> text, JsonOutput output)
     {
-        var bytes = ArrayPool<byte>.Shared.Rent(text.Length / 2);
+        var bytes = RecordPool.Rent(text.Length / 2);
         output.Base64(bytes.AsSpan(0, FromHex(text, bytes)));
-        ArrayPool<byte>.Shared.Return(bytes);
+        RecordPool.Return(bytes);
     }
 }

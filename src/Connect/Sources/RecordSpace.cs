@@ -1,4 +1,4 @@
-using System.Buffers;
+using Millrace.Protocol.Records;
 
 namespace Millrace.Connect.Sources;
 
@@ -28,7 +28,7 @@ internal sealed class RecordSpace(int bufferBytes)
     /// <summary>Returns the current buffer to the pool. No part may use it any more.</summary>
     public void Release()
     {
-        ArrayPool<byte>.Shared.Return(_buffer);
+        RecordPool.Return(_buffer);
         _buffer = [];
         _used = 0;
     }
@@ -37,14 +37,14 @@ internal sealed class RecordSpace(int bufferBytes)
     {
         if (count > bufferBytes)
         {
-            (full ??= []).Add(ArrayPool<byte>.Shared.Rent(count));
+            (full ??= []).Add(RecordPool.Rent(count));
             return new(full[^1], 0, count);
         }
         if (count > _buffer.Length - _used)
         {
             (full ??= []).Add(_buffer);
             var doubled = Math.Max(2 * _buffer.Length, FirstBufferBytes);
-            _buffer = ArrayPool<byte>.Shared.Rent(Math.Clamp(doubled, count, bufferBytes));
+            _buffer = RecordPool.Rent(Math.Clamp(doubled, count, bufferBytes));
             _used = 0;
         }
         _used += count;

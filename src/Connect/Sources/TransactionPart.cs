@@ -1,5 +1,6 @@
 using System.Buffers;
 using Millrace.Connect.Journal;
+using Millrace.Protocol.Records;
 
 namespace Millrace.Connect.Sources;
 
@@ -102,7 +103,7 @@ internal sealed class TransactionPart(RecordSpace? shared = null) : IDisposable
         Batch?.Dispose();
         if (_ownsSpace)
             _space.Release();
-        _buffers?.ForEach(buffer => ArrayPool<byte>.Shared.Return(buffer));
+        _buffers?.ForEach(RecordPool.Return);
         _buffers = null;
         _bytes = 0;
         ArrayPool<SourceRecord>.Shared.Return(_records, clearArray: true);

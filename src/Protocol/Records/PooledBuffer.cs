@@ -3,12 +3,12 @@ using System.Buffers;
 namespace Millrace.Protocol.Records;
 
 /// <summary>
-/// A growable buffer backed by the shared array pool, owned by its creator. <see cref="Dispose"/> returns the array and
-/// invalidates all spans taken from it. A later write rents a new array.
+/// A growable buffer from the <see cref="RecordPool"/>, owned by its creator. <see cref="Dispose"/> returns the array
+/// and invalidates all spans taken from it. A later write rents a new array.
 /// </summary>
 public sealed class PooledBuffer(int capacity = 256, int limit = int.MaxValue) : IBufferWriter<byte>, IDisposable
 {
-    private byte[] _array = ArrayPool<byte>.Shared.Rent(Math.Min(capacity, limit));
+    private byte[] _array = RecordPool.Rent(Math.Min(capacity, limit));
 
     public int Length { get; private set; }
 
@@ -53,7 +53,7 @@ public sealed class PooledBuffer(int capacity = 256, int limit = int.MaxValue) :
 
     public void Dispose()
     {
-        ArrayPool<byte>.Shared.Return(_array);
+        RecordPool.Return(_array);
         _array = [];
         Length = 0;
     }
@@ -67,9 +67,9 @@ public sealed class PooledBuffer(int capacity = 256, int limit = int.MaxValue) :
         if (needed > maxLength)
             throw new BufferLimitException();
         long doubled = Math.Min(2L * Math.Max(_array.Length, 128), maxLength);
-        byte[] larger = ArrayPool<byte>.Shared.Rent((int)Math.Max(needed, doubled));
+        byte[] larger = RecordPool.Rent((int)Math.Max(needed, doubled));
         Span.CopyTo(larger);
-        ArrayPool<byte>.Shared.Return(_array);
+        RecordPool.Return(_array);
         _array = larger;
     }
 }

@@ -3,6 +3,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Millrace.Protocol.Records;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
 using Millrace.Schemas.Types;
@@ -196,7 +197,7 @@ public static class PlainJson
     {
         var reader = new Utf8JsonReader(quoted);
         reader.Read();
-        var buffer = ArrayPool<byte>.Shared.Rent(quoted.Length);
+        var buffer = RecordPool.Rent(quoted.Length);
         var document = buffer.AsSpan(0, reader.CopyString(buffer.AsSpan()));
         if (IsDocument(document))
         {
@@ -209,7 +210,7 @@ public static class PlainJson
         {
             output.Raw(quoted);
         }
-        ArrayPool<byte>.Shared.Return(buffer);
+        RecordPool.Return(buffer);
     }
 
     /// <summary>A mask or a truncation can leave other text in a column of JSON.</summary>

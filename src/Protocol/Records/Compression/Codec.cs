@@ -44,7 +44,7 @@ public static class Codec
         DecompressResult result;
         try
         {
-            target.GetSpan((int)Math.Min(Math.Max(4L * source.Length, 1024), target.Limit));
+            target.GetSpan((int)Math.Min(Math.Max(EstimateContentSize(type, source), 1024), target.Limit));
             result = Decompress(type, source, target);
         }
         catch (BufferLimitException)
@@ -84,6 +84,18 @@ public static class Codec
             default:
                 throw new ArgumentOutOfRangeException(nameof(type));
         }
+    }
+
+    /// <summary>A size that the input states can only lower the estimate, since it may be false.</summary>
+    private static long EstimateContentSize(CompressionType type, ReadOnlySpan<byte> source)
+    {
+        long stated = type switch
+        {
+            CompressionType.Gzip => GzipCodec.StatedSize(source),
+            CompressionType.Zstd => ZstdCodec.StatedSize(source),
+            _ => long.MaxValue,
+        };
+        return Math.Min(4L * source.Length, stated);
     }
 
     private static DecompressResult Decompress(CompressionType type, ReadOnlySpan<byte> source, PooledBuffer target)

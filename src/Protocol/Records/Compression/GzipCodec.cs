@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.IO.Compression;
 using System.Runtime.InteropServices;
 
@@ -29,6 +30,10 @@ internal static unsafe partial class GzipCodec
         while (result == DecompressResult.Ok && source is [0x1F, 0x8B, ..]); // as in Java, anything else is ignored
         return result;
     }
+
+    /// <summary>The size of the last member's content, from its trailer. A producer writes one member.</summary>
+    public static long StatedSize(ReadOnlySpan<byte> source) =>
+        source.Length < sizeof(uint) ? 0 : BinaryPrimitives.ReadUInt32LittleEndian(source[^sizeof(uint)..]);
 
     public static void Compress(int level, ReadOnlySpan<byte> source, PooledBuffer target)
     {

@@ -32,6 +32,11 @@ internal static class ZstdCodec
         return DecompressResult.Ok;
     }
 
+    /// <summary>The size that the frames state, or else the most that their blocks can hold.</summary>
+    /// <exception cref="ZstdException">The frames are malformed.</exception>
+    public static long StatedSize(ReadOnlySpan<byte> source) =>
+        long.CreateSaturating(Decompressor.GetDecompressedSize(source));
+
     public static void Compress(int level, ReadOnlySpan<byte> source, PooledBuffer target)
     {
         using var compressor = new Compressor(level == Codec.DefaultLevel ? KafkaDefaultLevel : level);

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using K4os.Compression.LZ4.Streams;
 using Millrace.Protocol.Records;
 using Millrace.Protocol.Records.Compression;
@@ -39,6 +41,36 @@ public sealed class Codecs
         Codec.Compress(type, Codec.DefaultLevel, new byte[1_000_001], compressed);
         Assert.Equal(DecompressResult.TooLarge, Codec.TryDecompress(type, compressed.Span, 1_000_000, out var content));
         Assert.Null(content);
+    }
+
+    [Theory]
+    [InlineData(CompressionType.Gzip)]
+    [InlineData(CompressionType.Zstd)]
+    public void A_very_large_batch_takes_little_more_memory_than_its_content(CompressionType type)
+    {
+        byte[] source = new Random(1).GetItems("0123456789abcdef"u8, 20_000_000);
+        using PooledBuffer compressed = new(), content = new();
+        Codec.Compress(type, level: 1, source, compressed);
+
+        Assert.Equal(DecompressResult.Ok, Codec.TryDecompress(type, compressed.Span, content));
+
+        Assert.True(content.Span.SequenceEqual(source));
+        Assert.InRange(ArrayOf(content).Length, source.Length, 1.1 * source.Length);
+    }
+
+    [Fact]
+    public void A_very_large_buffer_is_not_kept_after_its_use()
+    {
+        WeakReference array = UseBuffer(20_000_000);
+        GC.Collect();
+        Assert.False(array.IsAlive);
+
+        [MethodImpl(MethodImplOptions.NoInlining)] // or the caller's frame could keep the array alive
+        static WeakReference UseBuffer(int bytes)
+        {
+            using var buffer = new PooledBuffer(bytes);
+            return new WeakReference(ArrayOf(buffer));
+        }
     }
 
     [Fact]
@@ -159,6 +191,12 @@ public sealed class Codecs
         using var content = new PooledBuffer();
         byte[] frame = Convert.FromHexString($"04224D18604082{blocks}00000000");
         Assert.Equal(expected, Codec.TryDecompress(CompressionType.Lz4, frame, content));
+    }
+
+    private static byte[] ArrayOf(PooledBuffer buffer)
+    {
+        Assert.True(MemoryMarshal.TryGetArray(buffer.Memory, out var segment));
+        return segment.Array!;
     }
 
     private static byte[] Text(int length)
