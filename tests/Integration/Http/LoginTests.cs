@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Millrace.Admin.Access;
@@ -170,6 +171,22 @@ public sealed class LoginTests(SecuredServer fixture)
             "cdc", "status", "--http", server.Url, "--http-ca", server.Certificates.CaFile);
         Assert.Equal(4, await anonymous.Exit(TestContext.Current.CancellationToken));
         Assert.Contains("--profile", anonymous.Errors);
+    }
+
+    [Fact]
+    public async Task ACommandSaysWhyAServerRefusedTheHandshake()
+    {
+        var cancelled = TestContext.Current.CancellationToken;
+        byte[] fatalAlertProtocolVersion = [21, 3, 3, 0, 2, 2, 70]; // RFC 8446, section 6
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+
+        await using var command = MillraceServer.Run("cdc", "status", "--http", $"https://{listener.LocalEndpoint}");
+        using var connection = await listener.AcceptSocketAsync(cancelled);
+        await connection.SendAsync(fatalAlertProtocolVersion, cancelled);
+
+        Assert.Equal(3, await command.Exit(cancelled));
+        Assert.Contains("alert protocol version", command.Errors);
     }
 
     private static void Present(SslClientAuthenticationOptions options, X509Certificate2 own, SslProtocols version) =>

@@ -123,8 +123,8 @@ internal static class ServerHttp
         var http = $"{(url.Scheme == Uri.UriSchemeHttps ? "https://" : "")}{url.Host}:{url.Port}";
         Console.Error.WriteLine(
             why.InnerException is AuthenticationException refused
-                ? $"Cannot set up TLS with {http}: {refused.Message} Give the CA of its certificate with --http-ca, "
-                    + "and a host name that the certificate has."
+                ? $"Cannot set up TLS with {http}: {refused.GetBaseException().Message.TrimEnd('.')}. "
+                    + "Give the CA of its certificate with --http-ca, and a host name that the certificate has."
             : why.StatusCode is null && url.Scheme == Uri.UriSchemeHttps && why.InnerException is IOException
                 ? $"The server at {http} has closed the connection. If it requires a client certificate, give one "
                     + "with ssl.keystore.location in the profile. Otherwise check its address and --http."
