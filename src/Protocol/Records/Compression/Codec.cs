@@ -24,6 +24,9 @@ public static class Codec
     /// <summary>The codec's default level.</summary>
     public const int DefaultLevel = int.MinValue;
 
+    /// <summary>The multiple of a compressed size that is reserved before the content proves to be larger.</summary>
+    internal const long UsualRatio = 4;
+
     /// <summary>
     /// Decompresses into <paramref name="content"/>, which the caller disposes where the result is Ok.
     /// </summary>
@@ -93,9 +96,10 @@ public static class Codec
         {
             CompressionType.Gzip => GzipCodec.StatedSize(source),
             CompressionType.Zstd => ZstdCodec.StatedSize(source),
+            CompressionType.Lz4 => 0, // it makes its own estimate from the first block
             _ => long.MaxValue,
         };
-        return Math.Min(4L * source.Length, stated);
+        return Math.Min(UsualRatio * source.Length, stated);
     }
 
     private static DecompressResult Decompress(CompressionType type, ReadOnlySpan<byte> source, PooledBuffer target)

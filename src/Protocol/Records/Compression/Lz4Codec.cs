@@ -39,7 +39,7 @@ internal static class Lz4Codec
                 || ((flags & BlockChecksumFlag) != 0 && TakeNumber(ref source) != XXH32.DigestOf(block)))
                 return DecompressResult.Corrupt;
             if (target.Length == 0 && source.Length > 2 * sizeof(uint))
-                ReserveForBlocks(2 + (source.Length / block.Length), blockSize, target);
+                ReserveForBlocks(block.Length, source.Length, blockSize, target);
             if (size > int.MaxValue)
                 target.Write(block); // the highest bit says that it is not compressed
             else if (!TryDecode(block, blockSize, isChained: (flags & IndependentBlocksFlag) == 0, target))
@@ -70,8 +70,12 @@ internal static class Lz4Codec
     private static int BlockSizeOf(byte code) => 256 << (2 * (code >> 4));
 
     /// <summary>Spares a frame of several blocks the copies of a buffer that doubles.</summary>
-    private static void ReserveForBlocks(long estimatedCount, int blockSize, PooledBuffer target) =>
-        target.GetSpan((int)Math.Min(estimatedCount * blockSize, Math.Min(UsualBatchBytes, target.Limit)));
+    private static void ReserveForBlocks(int firstBlockBytes, int otherBytes, int blockSize, PooledBuffer target)
+    {
+        long estimatedCount = 2L + (otherBytes / firstBlockBytes);
+        long plausible = Math.Max(UsualBatchBytes, Codec.UsualRatio * (firstBlockBytes + otherBytes));
+        target.GetSpan((int)Math.Min(estimatedCount * blockSize, Math.Min(plausible, target.Limit)));
+    }
 
     private static void WriteBlock(ReadOnlySpan<byte> block, LZ4Level effort, PooledBuffer target)
     {

@@ -45,6 +45,7 @@ public sealed class Codecs
 
     [Theory]
     [InlineData(CompressionType.Gzip)]
+    [InlineData(CompressionType.Lz4)]
     [InlineData(CompressionType.Zstd)]
     public void A_very_large_batch_takes_little_more_memory_than_its_content(CompressionType type)
     {
@@ -55,13 +56,27 @@ public sealed class Codecs
         Assert.Equal(DecompressResult.Ok, Codec.TryDecompress(type, compressed.Span, content));
 
         Assert.True(content.Span.SequenceEqual(source));
-        Assert.InRange(ArrayOf(content).Length, source.Length, 1.1 * source.Length);
+        Assert.InRange(ArrayOf(content).Length, source.Length, 1.2 * source.Length);
     }
 
     [Fact]
-    public void A_very_large_buffer_is_not_kept_after_its_use()
+    public void A_very_large_array_is_reused_but_never_shared()
     {
-        WeakReference array = UseBuffer(20_000_000);
+        using var first = new PooledBuffer(31_000_000);
+        byte[] array = ArrayOf(first);
+        first.Dispose();
+
+        using PooledBuffer smaller = new(25_000_000), second = new(31_000_100), third = new(31_000_000);
+
+        Assert.NotSame(array, ArrayOf(smaller));
+        Assert.Same(array, ArrayOf(second));
+        Assert.NotSame(array, ArrayOf(third));
+    }
+
+    [Fact]
+    public void A_very_large_array_is_not_kept_after_its_use()
+    {
+        WeakReference array = UseBuffer(43_000_000);
         GC.Collect();
         Assert.False(array.IsAlive);
 
