@@ -335,13 +335,16 @@ public sealed partial class WebhookEventTests(PipelineServers servers) : IClassF
         await SendLargeRowsAsync(pipeline);
     }
 
-    /// <summary>Without a limit, the collector leaves the rows' former copies, and the peak is over 600 MB.</summary>
+    /// <summary>
+    /// The collector leaves the rows' former copies until the heap is full. So the peak is the heap's limit, and about
+    /// 230 MB for the precompiled program and the runtime. Without a limit, it is over 600 MB.
+    /// </summary>
     [Fact(Explicit = true)]
-    public async Task WithTopicsThreeRowsOf20MegabytesFitAHeapOf384Mebibytes()
+    public async Task WithTopicsThreeRowsOf20MegabytesFitAHeapOf336Mebibytes()
     {
         await using var server = _server = await MillraceServer.Start();
         await server.Terminate();
-        server.Environment = ["DOTNET_GCHeapHardLimit=0x18000000"];
+        server.Environment = ["DOTNET_GCHeapHardLimit=0x15000000"];
         await server.StartAgain();
         await using var pipeline = await PipelineAsync("ALTER TABLE t ALTER note TYPE text");
         await pipeline.ReplicateAsync();
