@@ -95,7 +95,10 @@ public sealed partial class OverviewTests(Chromium chromium)
         await _page.Locator(".parts").GetByText("shop-journal").ClickAsync();
         await Expect(_page.GetByRole(AriaRole.Note)).ToContainTextAsync("millrace pipeline delete shop");
         await Expect(_page.GetByRole(AriaRole.Tab).First).ToBeVisibleAsync();
-        await Expect(controls.GetByText("New record").Or(controls.GetByText("More"))).ToHaveCountAsync(0);
+
+        // Below the head, a journal that has outgrown one page of records has a button "More" too.
+        await Expect(_page.Locator("main .head .facts")).ToBeVisibleAsync();
+        await Expect(_page.Locator("main .head .mud-button")).ToHaveCountAsync(0);
 
         await OpenAsync("connectors/shop-source");
         await Expect(_page.GetByRole(AriaRole.Note)).ToContainTextAsync("pipeline shop");
