@@ -54,9 +54,19 @@ internal sealed partial class Reader : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs commands up to the first that fails; then all again, as who came too early does.</summary>
-    public Task Run(string commands, string shown = "") => Poll.Until(
-        () => Succeeds(Here(commands), Here(shown)), () => $"{commands}\nfails:\n{_printed}", WaitTimeout);
+    /// <summary>
+    /// Runs commands up to the first that fails; then all again, as who came too early does. A failure shows the first
+    /// attempt too, because later ones can fail only for what that has done.
+    /// </summary>
+    public async Task Run(string commands, string shown = "")
+    {
+        if (await Attempt())
+            return;
+        var first = _printed.ToString();
+        await Poll.Until(Attempt, () => $"{commands}\nfails first:\n{first}\nand last:\n{_printed}", WaitTimeout);
+
+        Task<bool> Attempt() => Succeeds(Here(commands), Here(shown));
+    }
 
     public async ValueTask DisposeAsync()
     {
