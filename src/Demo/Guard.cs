@@ -78,9 +78,10 @@ internal sealed class Guard : IDisposable
         }
     }
 
+    /// <summary>Waits without a limit, because a busy disk needs many seconds to remove a database.</summary>
     public void Dispose()
     {
-        _process?.End(TimeSpan.FromSeconds(5));
+        _process?.End(Timeout.InfiniteTimeSpan);
         _process?.Dispose();
         if (_process is null && _fate == "remove")
             BusyFiles.Retry(() => Directory.Delete(_directory, recursive: true));

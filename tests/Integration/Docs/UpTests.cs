@@ -122,6 +122,23 @@ public sealed class UpTests : IDisposable
         Assert.False(Directory.Exists(folder));
     }
 
+    /// <summary>The slow <c>rm</c> stands for a busy disk. It fails if another process has deleted the files.</summary>
+    [Fact]
+    public async Task DownWaitsUntilTheSampleIsDeleted()
+    {
+        PrivatePostgres.Require();
+        await Write(Path.Combine(_folder.CreateSubdirectory("slow").FullName, "rm"), $"""
+            #!/bin/sh
+            [ "$1" = -rf ] || exec /bin/rm "$@"
+            sleep 8
+            /bin/rm -r "$2" && echo "$2" > {_folder}/deleted
+            """);
+        await Shell("chmod +x slow/rm");
+        await Shell($"PATH=$PWD/slow:$PATH {MillraceServer.Program} {Up} --sample --sample-port {_postgres}");
+        await Expect("down", 0, "its databases are deleted.\nexit");
+        Assert.Contains("millrace-sample-", await Shell("cat deleted"));
+    }
+
     private static Task Write(string file, string text) =>
         File.WriteAllTextAsync(file, text, TestContext.Current.CancellationToken);
 
