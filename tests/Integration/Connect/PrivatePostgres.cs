@@ -15,8 +15,6 @@ namespace Millrace.Integration.Connect;
 /// </summary>
 public sealed partial class PrivatePostgres : IAsyncDisposable
 {
-    private const int MaxAttempts = 50;
-
     /// <summary>What initdb writes, by the folder of the binaries. Copying it takes a tenth of the time.</summary>
     private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> Templates = new();
 
@@ -44,6 +42,8 @@ public sealed partial class PrivatePostgres : IAsyncDisposable
         Environment.GetEnvironmentVariable("MILLRACE_POSTGRES") is { Length: > 0 } chosen ? chosen : null;
 
     public string Data => Path.Combine(_directory.FullName, "data");
+
+    private string ErrorLog => Path.Combine(_directory.FullName, "errors.log");
 
     /// <summary>By default PostgreSQL 15 copies a database through the WAL, which every slot must then read.</summary>
     private string CopyStrategy => MajorVersion >= 15 ? "STRATEGY FILE_COPY" : "";
@@ -97,21 +97,11 @@ public sealed partial class PrivatePostgres : IAsyncDisposable
             "-D", Data, "-p", $"{Port}", "-k", _directory.FullName, "-c", "listen_addresses=127.0.0.1",
             "-c", "wal_level=logical", "-c", "fsync=off", "-c", "max_replication_slots=200", "-c", "TimeZone=UTC",
             "-c", "max_prepared_transactions=10", "-c", "max_wal_senders=50", "-c", "shared_buffers=64MB",
-            "-c", "max_connections=100", "-c", "log_min_messages=panic", "-c", "autovacuum=off", "-c", "jit=off",
+            "-c", "max_connections=100", "-c", "log_min_messages=fatal", "-c", "autovacuum=off", "-c", "jit=off",
             .. _settings.Split(' ', StringSplitOptions.RemoveEmptyEntries).SelectMany(s => new[] { "-c", s }),
         ];
         // After a kill the old processes may hold the shared memory for a moment; the server then refuses to start.
-        for (var attempt = 0; attempt < MaxAttempts; attempt++)
-        {
-            var start = Owner(Path.Combine(_binaries, "postgres"), options);
-            if (Locales is not null)
-                start.Environment["LOCPATH"] = Locales;
-            _postmaster = Process.Start(start)!;
-            if (await ReadyAsync(_postmaster))
-                return;
-            _postmaster.Dispose();
-        }
-        throw new InvalidOperationException("PostgreSQL does not start");
+        await Poll.Until(() => TryBootAsync(options), DescribeFailedBoot);
     }
 
     /// <summary>Starts a standby from a copy of this server, which stops for that moment. It streams by way of the
@@ -134,8 +124,7 @@ public sealed partial class PrivatePostgres : IAsyncDisposable
     public async Task StopAsync()
     {
         await AsOwnerAsync("pg_ctl", "-D", Data, "-m", "fast", "stop");
-        await _postmaster!.WaitForExitAsync();
-        _postmaster.Dispose();
+        await AwaitExitAsync();
     }
 
     /// <summary>Moves the server to another major version with pg_upgrade, and keeps its port.</summary>
@@ -189,10 +178,28 @@ public sealed partial class PrivatePostgres : IAsyncDisposable
         return new DirectoryInfo(directory);
     }
 
-    private async Task<bool> ReadyAsync(Process postmaster)
+    private async Task<bool> TryBootAsync(string[] options)
     {
-        await Poll.Until(async () => postmaster.HasExited || await AcceptsAsync(), () => "PostgreSQL does not start");
-        return !postmaster.HasExited;
+        using var errors = File.OpenHandle(ErrorLog, FileMode.Create, FileAccess.Write, FileShare.ReadWrite);
+        var start = Owner(Path.Combine(_binaries, "postgres"), options);
+        start.StandardErrorHandle = errors;
+        if (Locales is not null)
+            start.Environment["LOCPATH"] = Locales;
+        var postmaster = _postmaster = Process.Start(start)!;
+        await Poll.Until(async () => postmaster.HasExited || await AcceptsAsync(), DescribeFailedBoot);
+        if (!postmaster.HasExited)
+            return true;
+        await AwaitExitAsync();
+        return false;
+    }
+
+    private string DescribeFailedBoot() => $"PostgreSQL does not start: {File.ReadAllText(ErrorLog)}";
+
+    private async Task AwaitExitAsync()
+    {
+        await _postmaster!.WaitForExitAsync();
+        _postmaster.Dispose();
+        _postmaster = null;
     }
 
     private async Task<bool> AcceptsAsync()
@@ -212,12 +219,16 @@ public sealed partial class PrivatePostgres : IAsyncDisposable
     /// <summary>kill -9 of every process of the server.</summary>
     public async Task KillAsync()
     {
-        var children = await OutputAsync("ps", ["-o", "pid=", "--ppid", $"{_postmaster!.Id}"]);
+        // A suspended postmaster starts no further child. One that survived could wait for a killed one's lock, and
+        // its hold on the shared memory would prevent every restart.
+        await RunAsync("kill", ["-STOP", $"{_postmaster!.Id}"]);
+        await RunAsync("pkill", ["-KILL", "--parent", $"{_postmaster.Id}"]);
         _postmaster.Kill();
-        await RunAsync("bash", ["-c", $"kill -9 {children.ReplaceLineEndings(" ")} 2>/dev/null || true"]);
-        await _postmaster.WaitForExitAsync();
-        _postmaster.Dispose();
-        _postmaster = null;
+        await AwaitExitAsync();
+
+        // The lock files count as held if a process of another test's server gets the same id.
+        File.Delete(Path.Combine(Data, "postmaster.pid"));
+        File.Delete(Path.Combine(SocketDirectory, $".s.PGSQL.{Port}.lock"));
     }
 
     /// <summary>From now on <paramref name="user"/> must give a password, by the given method.</summary>
